@@ -23,25 +23,24 @@ const PROGRAMS = ['cli/main', 'thread/worker/main'];
 /** The guard of `graft run` and SQLite's thread are bundled alone, so that they load nothing but what they use. */
 const ALONE = ['cli/run/guard/guard', 'sqlite/pragma-worker'];
 /**
- * The shared chunks, each with the paths below src/ that it takes. They follow the layers, lowest first, so a service
- * loads only the products and transports that it imports.
+ * The shared chunks, each with the folders or files of src/ that it takes. A file goes with the deepest of them that it is in.
+ * The chunks follow the layers, lowest first, so a service loads only the products and transports that it imports.
  */
 const CHUNKS = {
-  'chunks/election':
-    /^(?!\w+\/(?:pool|journal|raft|replication|replica|covers|membership|memory-limits|wal|segments|shared|nats|postgres|http|grpc|peers?)\b|(?:core|wire)\/host\b)(?:base|core|wire|runtime|storage|transport|node|version)\b/,
-  'chunks/nats': /^transport\/nats\//,
-  'chunks/peers': /^transport\/peers\//,
-  // Only the command uses the listener.
-  'chunks/http': /^transport\/http\/(?!listener)/,
-  'chunks/grpc': /^(?:transport\/grpc|wire\/peer)\//,
-  'chunks/monitoring': /^(?:client|kv\/(?:protocol|client)|metrics)\//,
-  'chunks/wal': /^storage\/wal\//,
-  'chunks/pool': /^(?:pool|core\/pool|wire\/pool|storage\/journal|transport\/postgres)\b/,
-  'chunks/replica':
-    /^(?:replica|host|core\/(?:raft|replication|covers|membership|host)|runtime\/memory-limits|wire\/(?:replica|host)|storage\/(?:segments|shared))\b/,
+  'chunks/election': ['version.ts', 'base', 'wire', 'runtime', 'storage', 'schedule', 'election', 'transport'],
+  'chunks/nats': ['transport/nats'],
+  'chunks/peers': ['transport/peers'],
+  'chunks/http': ['transport/http'],
+  'chunks/grpc': ['transport/grpc'],
+  'chunks/map-calls': ['map/calls'],
+  'chunks/monitoring': ['client', 'kv/protocol', 'kv/client', 'metrics'],
+  'chunks/wal': ['storage/wal'],
+  'chunks/pool': ['pool'],
+  'chunks/replica': ['replica', 'map', 'host'],
   // From here the worker is `../worker/main.js`, which users of bundlers rely on.
-  'thread/user/threaded-node': /^thread\/(?!worker\/)/,
-  'chunks/cli': /^(?:cli\/(?!main)|kv\/server\/|transport\/http\/listener)/,
+  'thread/user/threaded-node': ['thread/index.ts', 'thread/user', 'thread/between'],
+  // Only the command uses the listener.
+  'chunks/cli': ['cli', 'kv/server', 'transport/http/listener.ts'],
 };
 
 // `npm pack` and installing from a git URL both build in a clone where nothing may be installed yet.
@@ -156,19 +155,24 @@ async function bundle(entries, output) {
 
 /** A layer that only one entry point uses stays in the file of that entry point, unless it is among `always`. */
 function sharedChunks(always) {
-  const groups = Object.entries(CHUNKS).map(([name, paths], index) => ({
+  const groups = Object.keys(CHUNKS).map((name, index) => ({
     name,
     priority: Object.keys(CHUNKS).length - index,
     minShareCount: always.includes(name) ? 1 : 2,
-    test: (id) => paths.test(withSlashes(relative(source, id))),
+    test: (id) => chunkOf(withSlashes(relative(source, id))) === name,
   }));
   return { groups };
+}
+
+function chunkOf(path) {
+  if (path === '.' || PROGRAMS.some((program) => path === `${program}.ts`)) return undefined;
+  return Object.keys(CHUNKS).find((name) => CHUNKS[name].includes(path)) ?? chunkOf(posix.dirname(path));
 }
 
 /** Inlines croner, with its licence. */
 function inlineCroner() {
   // A path in src/ selects the chunk, and keeps the location of node_modules out of the output.
-  const id = join(source, 'runtime/schedule/inlined-croner.js');
+  const id = join(source, 'schedule/inlined-croner.js');
   const read = (file) => readFileSync(join(project, 'node_modules/croner', file), 'utf8');
   return {
     name: 'inline-croner',

@@ -18,17 +18,17 @@ import { annotationsOf, enumNames, readSchema } from './build/wire-schema.mjs';
 const target = process.argv[2] ?? fileURLToPath(new URL('../src', import.meta.url));
 
 const SOURCES = [
-  { proto: 'proto/graft.proto', file: 'wire/election/graft.pb.ts' },
-  { proto: 'proto/host.proto', file: 'wire/host/host.pb.ts' },
-  { proto: 'proto/peer.proto', file: 'wire/peer/peer.pb.ts' },
-  { proto: 'proto/pool.proto', file: 'wire/pool/pool.pb.ts' },
-  { proto: 'proto/replica.proto', file: 'wire/replica/replica.pb.ts' },
+  { proto: 'proto/graft.proto', file: 'election/wire/graft.pb.ts' },
+  { proto: 'proto/host.proto', file: 'host/wire/host.pb.ts' },
+  { proto: 'proto/peer.proto', file: 'transport/grpc/peer.pb.ts' },
+  { proto: 'proto/pool.proto', file: 'pool/wire/pool.pb.ts' },
+  { proto: 'proto/replica.proto', file: 'replica/wire/replica.pb.ts' },
 ];
 
 /** The names that generated code may use. Each file imports those that it does use. */
 const IMPORTS = [
   ['src/base/names.ts', ['isClusterName']],
-  ['src/core/pool/ids.ts', ['isElectionName', 'isPoolName']],
+  ['src/pool/core/ids.ts', ['isElectionName', 'isPoolName']],
   ['src/wire/fields.ts', ['readEnum', 'readId', 'readInteger', 'readPositive', 'readPriority', 'refuse']],
   ['src/wire/protobuf.ts', ['type WireInteger', 'type WireReader', 'type WireWriter']],
 ];

@@ -1,5 +1,5 @@
 // `npm test` and `npm run test:all`, which also work in an empty clone. Arguments after `--` go to vitest:
-// `npm test -- test/core/election`.
+// `npm test -- test/election/core`.
 import { join } from 'node:path';
 import { builtPackage } from './build/built-package.mjs';
 import { runVitest } from './harness/run-vitest.mjs';

@@ -6,7 +6,7 @@ import { load } from '../replica/orders.mjs';
 
 const { transport, library, driver, snapshotBytes = 0, ...options } = JSON.parse(process.argv[2]);
 const importFile = (file) => import(pathToFileURL(join(library, file)).href);
-const { Replica } = await importFile('host/index.js');
+const { Replica } = await importFile('replica/index.js');
 const { HttpRpcDriver, GrpcRpcDriver, NatsRpcDriver } = await importFile(`transport/${transport}/index.js`);
 const now = () => Number(process.hrtime.bigint()) / 1e6;
 const CHUNK = randomBytes(100_000);

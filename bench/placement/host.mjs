@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
 const { library, natsUrl, port, groups, options } = JSON.parse(process.argv[2]);
-const { ReplicaHost, ReplicatedMap } = await import(pathToFileURL(join(library, 'host/index.js')).href);
+const { ReplicaHost, ReplicatedMap } = await import(pathToFileURL(join(library, 'replica/index.js')).href);
 const { NatsRpcDriver } = await import(pathToFileURL(join(library, 'transport/nats/index.js')).href);
 
 const names = Array.from({ length: groups }, (_, at) => `g${at}`);

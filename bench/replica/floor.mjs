@@ -13,7 +13,7 @@ const NAME_CHECK_MS = 20;
 const config = JSON.parse(process.argv[2]);
 const { library, directory, payloadBytes } = config;
 // V8 collects garbage in another way once a process has so much code, and no replica can do without its code.
-await import(pathToFileURL(join(library, 'host/index.js')).href);
+await import(pathToFileURL(join(library, 'replica/index.js')).href);
 await import(pathToFileURL(join(library, 'transport/nats/index.js')).href);
 
 const folder = await open(directory);

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { load, takeOrders } from './orders.mjs';
 
 const { system, library, place, directory, peerPorts } = JSON.parse(process.argv[2]);
-const { Replica, ReplicatedMap } = await import(pathToFileURL(join(library, 'host/index.js')).href);
+const { Replica, ReplicatedMap } = await import(pathToFileURL(join(library, 'replica/index.js')).href);
 const { HttpRpcDriver } = await import(pathToFileURL(join(library, 'transport/http/index.js')).href);
 
 const APPLY_MS = 2;

@@ -9,7 +9,7 @@ import { keyOf, VALUE_BYTES } from './keys.mjs';
 const TICK_MS = 2;
 const OUTSTANDING = 1_000;
 
-const { Replica } = await import(pathToFileURL(join(dirname(process.argv[1]), '../host/index.js')).href);
+const { Replica } = await import(pathToFileURL(join(dirname(process.argv[1]), '../replica/index.js')).href);
 
 /** The longest block and the peak memory, from its creation until `end()`. */
 class Meter {

@@ -1,2 +1,2 @@
-/** Compiles the model. Returns the path of a folder with `test/verification/model/` and `src/core/election/` in it. */
+/** Compiles the model. Returns the path of a folder with `test/verification/model/` and `src/election/core/` in it. */
 export function compiledModelDir(): string;

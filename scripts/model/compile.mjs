@@ -5,30 +5,18 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { compiledOnce } from '../build/compiled-once.mjs';
 
-const PARTS = [
-  ...['src/base', 'src/core/membership', 'src/core/election', 'test/verification/model', 'test/core/election/mutants'],
-  ...['src/core/pool', 'test/verification/pool-model', 'test/core/pool/mutants'],
-  ...['src/core/replication', 'test/verification/replica-model', 'test/core/replication/mutants'],
-  ...['src/core/raft', 'test/core/raft/mutants'],
-  ...['src/core/covers', 'test/verification/cover-model', 'test/core/covers'],
-  ...['src/core/host', 'test/verification/host-model'],
-];
 /** The folders in which private names are opened: the state machines, and their variants without one of the rules. */
 const OPENED = [
-  ...['src/base', 'src/core/election', 'test/core/election/mutants', 'src/core/pool', 'test/core/pool/mutants'],
-  ...[
-    'src/core/replication',
-    'test/core/replication/mutants',
-    'src/core/membership',
-    'src/core/raft',
-    'test/core/raft/mutants',
-  ],
-  ...['src/core/covers', 'test/core/covers'],
+  ...['src/base', 'src/election/core', 'src/pool/core', 'src/replica/core', 'src/host/core/covers'],
+  ...['test/election/core/mutants', 'test/pool/core/mutants', 'test/host/core/covers'],
+  ...['test/replica/core/replication/mutants', 'test/replica/core/raft/mutants'],
 ];
+const MODELS = ['model', 'pool-model', 'replica-model', 'cover-model', 'host-model'];
+const PARTS = [...OPENED, 'src/host/core', ...MODELS.map((model) => `test/verification/${model}`)];
 
 /**
  * Compiles the model.
- * @returns the path of a folder with `test/verification/model/` and `src/core/election/` in it.
+ * @returns the path of a folder with `test/verification/model/` and `src/election/core/` in it.
  */
 export function compiledModelDir() {
   return compiledOnce('graft-election-model', PARTS, {

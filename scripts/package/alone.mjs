@@ -38,8 +38,7 @@ session.on('Debugger.scriptParsed', ({ params }) => console.log(params.url));
 session.post('Debugger.enable');
 `;
 
-const BEYOND_THE_ELECTION =
-  /\/(?:pool|postgres|journal|replica|replication|raft|segments|covers|wire\/host|storage\/shared|testing|grpc)\b/;
+const BEYOND_THE_ELECTION = ['pool', 'replica', 'map', 'host', 'testing', 'transport/grpc'];
 
 /** Installs the package with nothing beside it. */
 export function prepareAlone(folder, tarball) {
@@ -68,9 +67,9 @@ export async function checkAlone(user) {
     const sources = scripts.flatMap(
       (url) => readFileSync(fileURLToPath(url), 'utf8').match(/(?<=^\/\/(?:#region)? )src\/.*/gm) ?? [],
     );
-    expectEqual(sources.includes('src/node/node.ts'), true);
+    expectEqual(sources.includes('src/election/node/node.ts'), true);
     expectEqual(
-      sources.filter((path) => BEYOND_THE_ELECTION.test(path)),
+      sources.filter((path) => BEYOND_THE_ELECTION.some((folder) => path.startsWith(`src/${folder}/`))),
       [],
     );
   });

@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url';
 import { compiledOnce, madeOnce } from '../build/compiled-once.mjs';
 
 const MUTANTS = [
-  'test/core/election/mutants',
-  'test/core/pool/mutants',
-  'test/core/replication/mutants',
+  'test/election/core/mutants',
+  'test/pool/core/mutants',
+  'test/replica/core/replication/mutants',
   'test/verification/simulation/replica-bugs',
   'test/verification/simulation/host-bugs',
 ];
@@ -26,9 +26,9 @@ const PARTS = [
   'test/verification/simulation/balance',
   'test/verification/simulation/unequal-timings',
   'test/verification/simulation/unwell',
-  'test/core/election/world',
-  'test/core/pool/world',
-  'test/core/pool/jetstream/world',
+  'test/election/core/world',
+  'test/pool/core/world',
+  'test/pool/core/jetstream/world',
   'test/support',
   ...MUTANTS,
 ];

@@ -1,6 +1,5 @@
 // What the health verdicts of clusters (client/cluster-verdict.ts) and pools (pool/client/pool-verdict.ts) share. The exit
 // code of `graft status`, the colour of the dashboard and the messages of both derive from one such value.
-import type { ScheduleStatus } from './schedule.js';
 
 /** The worst first. */
 const SEVERITIES = [
@@ -53,35 +52,4 @@ export function verdictMessages({ findings }: HealthVerdict): readonly string[] 
 /** Returns "host f does not answer" or "hosts e, f do not answer". */
 export function noAnswerText(noun: string, ids: readonly string[]): string {
   return ids.length === 1 ? `${noun} ${ids.join()} does not answer` : `${noun}s ${ids.join(', ')} do not answer`;
-}
-
-/** Returns at most one finding, even for a schedule that is blocked, overdue and failing at once. */
-export function scheduleFinding(
-  schedule: ScheduleStatus,
-): Finding<'scheduleBlocked' | 'scheduleOverdue' | 'scheduleFailed'> | undefined {
-  const { name, last, problem, error, retryAtMs, overdueMs } = schedule;
-  const lastError = error === undefined ? '' : `. Its last error: ${error}`;
-  if (problem !== undefined) return degraded('scheduleBlocked', name, problem + lastError);
-  if (overdueMs !== undefined) {
-    return degraded('scheduleOverdue', name, `schedule ${name} is overdue, ${overdueCause(schedule)}${lastError}`);
-  }
-  if (last?.state === 'abandoned') {
-    const text = `schedule ${name} has abandoned its last run: check what is left undone, and trigger it if it may run again`;
-    return degraded('scheduleFailed', name, text + lastError);
-  }
-  if (error === undefined && last?.state !== 'failed') return undefined;
-  const isRetried = retryAtMs !== undefined || (last?.state === 'running' && last.attempt > 1);
-  // A stored record of a failed run may lack the error.
-  const cause = error ?? 'see the log of its leader';
-  return degraded(
-    'scheduleFailed',
-    name,
-    `schedule ${name} has failed${isRetried ? ', and is retried' : ''}: ${cause}`,
-  );
-}
-
-function overdueCause({ last, retryAtMs }: ScheduleStatus): string {
-  if (retryAtMs !== undefined) return 'since a failed run waits for its retry';
-  if (last?.state !== 'running') return 'and no run has started: see the log of its leader';
-  return 'since an earlier run has not ended: if it hangs, restart its leader, and set timeoutMs (--run-timeout)';
 }

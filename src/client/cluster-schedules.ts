@@ -1,4 +1,4 @@
-import type { ScheduleStatus } from '../base/schedule.js';
+import type { ScheduleStatus } from '../schedule/core/schedule.js';
 import type { NodeReport } from '../transport/control/node-report.js';
 
 /** Merges the nodes' schedules, sorted by name. The newest leader's report counts, since only it knows the runs. */

@@ -1,12 +1,12 @@
 import type { Timings } from '../base/timings.js';
-import { adviseTimings, ENOUGH_ROUND_TRIPS, type TimingsAdvice } from '../core/tuning/advise-timings.js';
+import { adviseTimings, ENOUGH_ROUND_TRIPS, type TimingsAdvice } from '../election/core/tuning/advise-timings.js';
 import {
   type Measured,
   type MeasuredWithLosses,
   NOTHING_MEASURED,
   type Spread,
   worstOf,
-} from '../core/tuning/measured.js';
+} from '../election/core/tuning/measured.js';
 import type { NodeReport } from '../transport/control/node-report.js';
 import type { ClusterStatus } from './cluster-status.js';
 

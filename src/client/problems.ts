@@ -1,6 +1,7 @@
 import type { NodeId } from '../base/names.js';
 import { SHORTAGES } from '../base/states.js';
-import { degraded, type Finding, outage, scheduleFinding } from '../base/verdict.js';
+import { degraded, type Finding, outage } from '../base/verdict.js';
+import { scheduleFinding } from '../schedule/core/schedule-finding.js';
 import type { NodeReport } from '../transport/control/node-report.js';
 import { tooOldText } from '../version.js';
 import { absentVoters, possibleHandovers, silentLearners, unhealthyGroups } from './absent-members.js';

@@ -1,10 +1,7 @@
 import { GraftError, type GraftErrorCode } from '../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../base/names.js';
 import type { GroupsStatus } from '../base/states.js';
-import { grantDurationMs } from '../core/election/grants.js';
-import { mayTakeLeadership } from '../core/host/condition.js';
-import type { HostRequest } from '../core/host/host-io.js';
-import { Readiness } from '../core/host/readiness.js';
+import { grantDurationMs } from '../election/core/grants.js';
 import { shortageStatus } from '../replica/capacity/backpressure.js';
 import { type ReplicaEnvironment, standaloneEnvironment } from '../replica/environment.js';
 import { drawStorageId } from '../replica/log/replica-log.js';
@@ -13,7 +10,6 @@ import { type Clock, withoutDelayWatch } from '../runtime/clock.js';
 import { drawIncarnation } from '../runtime/process-identity.js';
 import { Runtime } from '../runtime/runtime.js';
 import { within } from '../runtime/timeouts.js';
-import type { SharedLog } from '../storage/shared/host-storage.js';
 import { GroupBackups } from './backup/group-backups.js';
 import { GroupRestores } from './backup/group-restores.js';
 import { CallRouter } from './calls/call-router.js';
@@ -29,6 +25,9 @@ import { LiveFacts } from './catalogue/live-facts.js';
 import { PlacementCensus } from './catalogue/placement-census.js';
 import { type CopyEffect, type Performer, Reconciler } from './catalogue/reconciler.js';
 import { StrangerWatch } from './catalogue/stranger-watch.js';
+import { mayTakeLeadership } from './core/condition.js';
+import type { HostRequest } from './core/host-io.js';
+import { Readiness } from './core/readiness.js';
 import { settlingMs } from './host-parts.js';
 import type { LaneName } from './links/bundles.js';
 import { HostLinks, type LinkListener } from './links/host-links.js';
@@ -48,6 +47,7 @@ import {
   parseHostOptions,
   type ServeOptions,
 } from './options.js';
+import type { SharedLog } from './storage/host-storage.js';
 
 /** Hosts that all close have nobody to pass their groups on to, and Docker kills them after 10 s. */
 const MAX_PASS_ON_MS = 2_000;

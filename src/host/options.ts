@@ -12,8 +12,6 @@ import {
   withMethods,
 } from '../base/options.js';
 import { TIMINGS_GROUP } from '../base/timings.js';
-import { MAX_LISTED_GROUPS } from '../core/host/catalogue-records.js';
-import { DEFAULT_REPAIR_AFTER_MS } from '../core/host/placement-stalls.js';
 import {
   foundingOf,
   parseReplicaOptions,
@@ -21,13 +19,15 @@ import {
   REPLICATION_OPTIONS,
   type ReplicationOptions,
 } from '../replica/options.js';
+import type { LogStorage } from '../replica/storage/log-storage.js';
 import { bindContext } from '../runtime/async-context.js';
 import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
-import type { LogStorage } from '../storage/segments/log-storage.js';
-import { DirectoryHostStorage } from '../storage/shared/directory-host-storage.js';
-import type { HostStorage } from '../storage/shared/host-storage.js';
 import type { CatalogueSettings } from './catalogue/catalogue.js';
 import type { CatalogueMachine } from './catalogue/catalogue-machine.js';
+import { MAX_LISTED_GROUPS } from './core/catalogue-records.js';
+import { DEFAULT_REPAIR_AFTER_MS } from './core/placement-stalls.js';
+import { DirectoryHostStorage } from './storage/directory-host-storage.js';
+import type { HostStorage } from './storage/host-storage.js';
 
 /** What a host gives to its `start` function. Pass all of it on to `Replica.start` or `ReplicatedMap.start`. */
 export interface GroupOptions extends ReplicationOptions {}

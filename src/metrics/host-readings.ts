@@ -1,5 +1,5 @@
 import { GROUP_PROBLEMS, type GroupsStatus } from '../base/states.js';
-import type { NodeStatus } from '../node/status.js';
+import type { NodeStatus } from '../election/node/status.js';
 import { labelsOf } from './readings.js';
 import type { Labels, Reading } from './registry-metrics.js';
 

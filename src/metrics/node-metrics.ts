@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { VoteRefusal } from '../base/messages.js';
-import type { NodeStatus } from '../node/status.js';
-import type { TraceEvents, TraceMessage } from '../node/tracer.js';
+import type { NodeStatus } from '../election/node/status.js';
+import type { TraceEvents, TraceMessage } from '../election/node/tracer.js';
 import { HOST_READINGS } from './host-readings.js';
 import { labelsOf, MAP_READINGS, type MapSize, NODE_READINGS } from './readings.js';
 import {

@@ -1,5 +1,5 @@
 import type { GraftErrorCode } from '../base/errors.js';
-import type { VoterStatus } from '../core/pool/status.js';
+import type { VoterStatus } from '../pool/core/status.js';
 import type { MembershipStatus } from '../pool/member/status.js';
 import {
   errorSamples,

@@ -1,6 +1,6 @@
 import type { GraftErrorCode } from '../base/errors.js';
 import { type ReplicaMember, type State, WORK_STATES } from '../base/states.js';
-import type { NodeStatus } from '../node/status.js';
+import type { NodeStatus } from '../election/node/status.js';
 import { errorSamples, type Labels, type Reading } from './registry-metrics.js';
 
 /** A gauge with at most one sample per node. */

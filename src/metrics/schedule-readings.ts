@@ -1,5 +1,5 @@
 import { openingWords } from '../base/printable.js';
-import type { ScheduleStatus } from '../base/schedule.js';
+import type { ScheduleStatus } from '../schedule/core/schedule.js';
 import type { Labels, Reading, RegistryLike, RegistryMetrics } from './registry-metrics.js';
 
 /** Every distinct error is a series, and a message with an id or a time in it differs on every run. */

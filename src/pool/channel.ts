@@ -1,14 +1,14 @@
 import { GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
-import { isPoolName, type PoolName, type Session } from '../core/pool/ids.js';
-import type { PoolMessage } from '../core/pool/messages.js';
 import type { Clock } from '../runtime/clock.js';
 import { Runtime, SharedParts } from '../runtime/runtime.js';
 import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 import { MAX_FRAGMENTED_BYTES, withFragments } from '../transport/fragments.js';
 import { TypedChannel } from '../transport/typed-channel.js';
-import type { ControlMessage } from '../wire/pool/codec.js';
-import { decodePoolMessage, encodePoolMessage } from '../wire/pool/codec.js';
+import { isPoolName, type PoolName, type Session } from './core/ids.js';
+import type { PoolMessage } from './core/messages.js';
+import type { ControlMessage } from './wire/codec.js';
+import { decodePoolMessage, encodePoolMessage } from './wire/codec.js';
 
 export type PoolChannel = TypedChannel<PoolMessage | ControlMessage>;
 

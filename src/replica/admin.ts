@@ -3,7 +3,7 @@ import { GraftError } from '../base/errors.js';
 import type { JsonObject } from '../base/json.js';
 import { describe, type NodeId, parseNodeId } from '../base/names.js';
 import { invalidOption } from '../base/options.js';
-import type { AdminReply } from '../transport/rpc-driver.js';
+import type { AdminReply } from '../election/rpc-driver.js';
 import type { Backups, SnapshotOptions } from './backup/backups.js';
 import type { ReplicaMembers } from './requests/members.js';
 

@@ -1,11 +1,11 @@
 import type { GroupNumber } from '../base/names.js';
 import type { ReplicaStatus } from '../base/states.js';
-import type { CoverPort } from '../core/election/cover-port.js';
-import type { MembershipOptions } from '../core/raft/admission.js';
-import type { NodeStatus } from '../node/status.js';
+import type { CoverPort } from '../election/core/cover-port.js';
+import type { NodeStatus } from '../election/node/status.js';
 import type { Clock } from '../runtime/clock.js';
 import type { Administered } from './admin.js';
 import { DiskSpace, type DiskSpaceDeps, type ReplicaSpace } from './capacity/disk-space.js';
+import type { MembershipOptions } from './core/raft/admission.js';
 import { ownLimits, type ReplicaLimits } from './limits/limits.js';
 import type { DatabaseGate } from './machine/persistent/managed-database.js';
 import type { ReplicaConditions, ReplicaPolicy } from './policy.js';

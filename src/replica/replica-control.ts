@@ -3,18 +3,18 @@ import type { Footprint } from '../base/host-vitals.js';
 import type { PreVoteRequest, Term } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import type { GroupProblem } from '../base/states.js';
-import { memberAt } from '../core/membership/configuration.js';
-import type { MembershipView } from '../core/membership/membership-view.js';
-import type { SeatList } from '../core/membership/seats.js';
-import type { RaftGroup } from '../core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../core/raft/raft-io.js';
-import type { LogIndex } from '../core/replication/log.js';
-import type { Shell } from '../node/shell.js';
+import type { Shell } from '../election/node/shell.js';
 import { type Clock, instantOf } from '../runtime/clock.js';
 import type { Permits } from '../runtime/concurrency.js';
 import type { Reporter } from '../runtime/reporter.js';
 import type { Waiting } from '../runtime/timeouts.js';
 import type { Backups } from './backup/backups.js';
+import { memberAt } from './core/membership/configuration.js';
+import type { MembershipView } from './core/membership/membership-view.js';
+import type { SeatList } from './core/membership/seats.js';
+import type { RaftGroup } from './core/raft/raft-group.js';
+import type { PostedRaftInput, RaftEffect } from './core/raft/raft-io.js';
+import type { LogIndex } from './core/replication/log.js';
 import type { MemberRequests } from './requests/members.js';
 
 /** The parts of a `ReplicaShell` that its control uses. */

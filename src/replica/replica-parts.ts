@@ -2,19 +2,18 @@ import { GraftError } from '../base/errors.js';
 import type { Incarnation } from '../base/messages.js';
 import type { NodeId } from '../base/names.js';
 import { diagnose } from '../base/remedies.js';
-import { isReplacedIn } from '../core/membership/former-members.js';
-import { RaftGroup } from '../core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../core/raft/raft-io.js';
-import { replacedDirectory } from '../core/raft/replaced-directories.js';
-import type { ReplicaMessage } from '../core/replication/messages.js';
-import type { Shell } from '../node/shell.js';
+import type { Shell } from '../election/node/shell.js';
 import { ownLocation } from '../runtime/process-identity.js';
 import { FoundingWatch } from '../storage/files/founding-watch.js';
-import { logIdOf } from '../wire/replica/persistent-formats.js';
 import { Backups } from './backup/backups.js';
 import { Backpressure, type SizedMap } from './capacity/backpressure.js';
 import { ReplicaCaches } from './capacity/caches.js';
 import type { ReplicaSpace } from './capacity/disk-space.js';
+import { isReplacedIn } from './core/membership/former-members.js';
+import { RaftGroup } from './core/raft/raft-group.js';
+import type { PostedRaftInput, RaftEffect } from './core/raft/raft-io.js';
+import { replacedDirectory } from './core/raft/replaced-directories.js';
+import type { ReplicaMessage } from './core/replication/messages.js';
 import type { ReplicaEnvironment } from './environment.js';
 import type { ReplicaLimits } from './limits/limits.js';
 import type { LogContent, ReplicaLog } from './log/replica-log.js';
@@ -37,6 +36,7 @@ import { MigrationTrim } from './snapshots/migration-trim.js';
 import { SnapshotAlarm } from './snapshots/snapshot-alarm.js';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver.js';
 import { SnapshotSender } from './snapshots/snapshot-sender.js';
+import { logIdOf } from './wire/persistent-formats.js';
 
 /** What a replica starts from. */
 interface ReplicaStart<Command, Result> {

@@ -18,10 +18,10 @@ export type {
   VoteResponse,
 } from '../base/messages.js';
 export { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../base/names.js';
-export { decodeFrame, decodeMessage, encodeFrame, encodeMessage, MAX_PAYLOAD_BYTES } from '../wire/election/codec.js';
+export type { AdminReply, DriverContext, DriverPeer, NodeControls, RpcDriver } from '../election/rpc-driver.js';
+export { decodeFrame, decodeMessage, encodeFrame, encodeMessage, MAX_PAYLOAD_BYTES } from '../election/wire/codec.js';
 export type { Channel, ChannelContext, ChannelDriver } from './channel-driver.js';
 export { type ControlPermissions, ControlServer } from './control/control-server.js';
 export type { AdminRequest, Arrival, AskFailure, Inquirer, Question } from './control/inquirer.js';
 export { encodeQuestion, type QuestionBody, type QuestionKind } from './control/protocol.js';
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from './peer-channel-driver.js';
-export type { AdminReply, DriverContext, DriverPeer, NodeControls, RpcDriver } from './rpc-driver.js';

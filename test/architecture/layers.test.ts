@@ -1,86 +1,83 @@
 // The layers of src/ (docs/internals/architecture.md): no import runs upward or sideways, and there are no cycles.
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { readSource, readSources, type SourceFile } from './source-file.js';
 
-const CORES = [
-  'core/membership',
-  'core/election',
-  'core/replication',
-  'core/raft',
-  'core/covers',
-  'core/pool',
-  'core/tuning',
-];
-const SHARED = [...CORES, 'wire', 'runtime', 'storage', 'transport'];
-const PRODUCTS = ['node', 'pool', 'replica', 'host', 'thread', 'client', 'metrics'];
+const CONTROL = ['runtime', 'schedule', 'transport'];
+const SHARED = [...CONTROL, 'wire', 'storage'];
+const PRODUCTS = ['election', 'pool', 'replica', 'map', 'host', 'thread', 'client', 'metrics'];
 
-/** Each layer, with the layers that it may import besides itself and base/. */
+/**
+ * The folders, from the lowest, each with those that it may import besides itself and base/. A file belongs to the
+ * deepest one that it is in.
+ */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   base: [],
-  'core/membership': [],
-  'core/election': ['core/membership'],
-  'core/replication': ['core/membership'],
-  'core/raft': ['core/membership', 'core/election', 'core/replication'],
-  'core/covers': ['core/membership', 'core/election'],
-  'core/host': ['core/membership'],
-  'core/pool': [],
-  'core/tuning': ['core/election'],
-  wire: CORES,
+  wire: [],
   runtime: [],
-  storage: [...CORES, 'wire'],
-  transport: [...CORES, 'wire', 'runtime'],
-  node: SHARED,
+  storage: [],
+  schedule: ['runtime'],
+  election: ['wire', 'runtime', 'storage', 'schedule'],
+  transport: ['wire', 'runtime', 'schedule', 'election/core', 'election/wire', 'election/rpc-driver.ts'],
   pool: SHARED,
-  replica: [...SHARED, 'node'],
-  host: [...SHARED, 'core/host', 'node', 'replica'],
+  replica: [...SHARED, 'election'],
+  'map/calls': ['runtime'],
+  map: ['runtime', 'schedule', 'election', 'replica', 'map/calls'],
+  host: [...SHARED, 'election', 'replica', 'map'],
   sqlite: ['runtime', 'storage', 'replica'],
-  thread: [...CORES, 'runtime', 'transport', 'node'],
-  'kv/protocol': ['runtime'],
-  'kv/client': ['kv/protocol', 'runtime', 'transport'],
-  'kv/server': [...SHARED, 'kv/protocol', 'node', 'replica'],
-  client: [...CORES, 'runtime', 'transport', 'kv/client'],
-  metrics: ['core/pool', 'node', 'pool'],
+  thread: [...CONTROL, 'election'],
+  'kv/protocol': ['runtime', 'map/calls'],
+  'kv/client': ['runtime', 'transport', 'map/calls', 'kv/protocol'],
+  'kv/server': [...SHARED, 'replica', 'map', 'kv/protocol'],
+  client: [...CONTROL, 'election/core', 'kv/client'],
+  metrics: ['schedule', 'election', 'pool'],
+  'index.ts': ['runtime', 'schedule', 'election'],
+  // The entry point `graft-election/replica` also exports what is built on replicas.
+  'replica/index.ts': [...SHARED, 'election', 'replica', 'map', 'host'],
   testing: [...SHARED, ...PRODUCTS],
-  cli: [...SHARED, ...PRODUCTS, 'kv/protocol', 'kv/client', 'kv/server', 'testing'],
-  'index.ts': [...SHARED, 'node'],
+  cli: [...SHARED, ...PRODUCTS, 'kv', 'testing'],
 };
 
-/** The layers inside the two largest folders, from the lowest. Each may import only those before it. */
+/** The layers inside a product, from the lowest. Each may import only those before it. */
 const INNER_LAYERS: Readonly<Record<string, readonly string[]>> = {
+  election: ['core', 'rpc-driver.ts', 'wire', 'storage', 'node'],
+  pool: [
+    ...['core', 'wire', 'storage', 'buckets', 'channel.ts', 'trigger-sender.ts'],
+    ...['voter', 'member', 'client', 'index.ts'],
+  ],
   replica: [
+    ...['core/membership', 'core/replication', 'core/raft', 'wire', 'storage'],
     ...['state-machine.ts', 'limits', 'log', 'machine', 'options.ts', 'policy.ts', 'peers', 'snapshots', 'capacity'],
-    ...[
-      'requests',
-      'backup',
-      'admin.ts',
-      'replica-control.ts',
-      'environment.ts',
-      'replica-parts.ts',
-      'replica-shell.ts',
-      'replica.ts',
-      'map',
-    ],
+    ...['requests', 'backup', 'admin.ts', 'replica-control.ts', 'environment.ts', 'replica-parts.ts'],
+    ...['replica-shell.ts', 'replica.ts', 'index.ts'],
   ],
   host: [
-    ...['capacity', 'catalogue', 'options.ts', 'links', 'local', 'host-parts.ts', 'operations', 'calls', 'backup'],
-    ...['host-shell.ts', 'replica-host.ts', 'index.ts'],
+    ...['core', 'wire', 'storage', 'capacity', 'catalogue', 'options.ts', 'links', 'local', 'host-parts.ts'],
+    ...['operations', 'calls', 'backup', 'host-shell.ts', 'replica-host.ts'],
   ],
 };
+
+const isIn = (path: string, folder: string): boolean => `${path}/`.startsWith(`src/${folder}/`);
 
 /** The position of a file among the inner layers of its folder: -1 if it is in none, and 0 if the folder has none. */
 function rankOf(path: string): number {
-  const [, folder = '', inner = ''] = path.split('/');
-  return INNER_LAYERS[folder]?.indexOf(inner) ?? 0;
+  const folder = path.split('/')[1] ?? '';
+  return INNER_LAYERS[folder]?.findIndex((inner) => isIn(path, `${folder}/${inner}`)) ?? 0;
 }
 
 function layerOf(path: string): string | undefined {
   if (path === 'src/version.ts') return 'base';
-  return Object.keys(LAYERS).find((layer) => path === `src/${layer}` || path.startsWith(`src/${layer}/`));
+  const layers = Object.keys(LAYERS).filter((layer) => isIn(path, layer));
+  return layers.sort((one, other) => other.length - one.length)[0];
 }
 
 function importsOf({ imports }: SourceFile): readonly string[] {
   return imports.filter(({ target }) => target.startsWith('src/')).map(({ target }) => target.replace(/\.js$/, '.ts'));
+}
+
+function isAbove(path: string, layer: string): boolean {
+  const order = Object.keys(LAYERS);
+  return order.indexOf(layerOf(path) ?? '') > order.indexOf(layer);
 }
 
 function forbiddenImports(file: SourceFile): readonly string[] {
@@ -89,7 +86,9 @@ function forbiddenImports(file: SourceFile): readonly string[] {
   const allowed = ['base', ...(LAYERS[layer] ?? [])];
   return importsOf(file)
     .filter((target) =>
-      layerOf(target) === layer ? rankOf(target) > rankOf(file.path) : !allowed.includes(layerOf(target) ?? ''),
+      layerOf(target) === layer
+        ? rankOf(target) > rankOf(file.path)
+        : isAbove(target, layer) || !allowed.some((folder) => layerOf(target) === folder || isIn(target, folder)),
     )
     .map((target) => `${file.path} imports ${target}`);
 }
@@ -115,9 +114,9 @@ test('every file is in a layer, and imports only what its layer may', () => {
 
 test('the host reaches the inside of a replica only through its control', () => {
   const inside =
-    /^src\/(?:replica\/replica-(?:shell|parts)|core\/(?:election\/elector|raft\/raft-group|replication\/replicator))\.ts$/;
+    /^src\/(?:election\/core\/elector|replica\/(?:replica-(?:shell|parts)|core\/(?:raft\/raft-group|replication\/replicator)))\.ts$/;
   const reaching = files
-    .filter(({ path }) => layerOf(path) === 'host')
+    .filter(({ path }) => isIn(path, 'host') && !isIn(path, 'host/core'))
     .filter(
       (file) =>
         importsOf(file).some((target) => inside.test(target)) ||
@@ -131,14 +130,16 @@ test('graft-election/client loads neither the key-value server nor a replica, ev
   const reached = new Set(['src/client/index.ts']);
   for (const path of reached) for (const target of imports.get(path) ?? []) reached.add(target);
   expect(reached).toContain('src/kv/protocol/kv-protocol.ts');
-  const serverSide = /^src\/(?:kv\/server|cli|replica|host|storage|core\/raft|transport\/http)\//;
-  expect([...reached].filter((path) => serverSide.test(path))).toEqual([]);
+  const serverSide = ['kv/server', 'cli', 'replica', 'map', 'host', 'pool', 'storage'];
+  const isServerSide = (path: string) => serverSide.includes(layerOf(path) ?? '') || isIn(path, 'transport/http');
+  expect([...reached].filter(isServerSide)).toEqual([]);
 });
 
 test('every layer exists', () => {
   expect(new Set(files.map(({ path }) => layerOf(path)))).toEqual(new Set(Object.keys(LAYERS)));
   for (const [folder, layers] of Object.entries(INNER_LAYERS)) {
-    expect(new Set(readdirSync(`src/${folder}`))).toEqual(new Set(layers));
+    const used = files.filter(({ path }) => isIn(path, folder)).map(({ path }) => layers[rankOf(path)]);
+    expect(new Set(used)).toEqual(new Set(layers));
   }
 });
 
@@ -148,17 +149,29 @@ test('there are no import cycles', () => {
 
 describe('the check finds', () => {
   test.each([
-    ['src/base/a.ts', '../core/election/elector.js'],
-    ['src/core/pool/a.ts', '../election/elector.js'],
-    ['src/core/replication/a.ts', '../election/elector.js'],
-    ['src/core/election/a.ts', '../../storage/a.js'],
-    ['src/runtime/a.ts', '../node/node.js'],
+    ['src/base/a.ts', '../schedule/core/schedule.js'],
+    ['src/runtime/a.ts', '../election/node/node.js'],
     ['src/storage/a.ts', '../transport/a.js'],
+    ['src/schedule/a.ts', '../election/node/node.js'],
+    ['src/election/core/a.ts', '../storage/a.js'],
+    ['src/election/core/a.ts', '../../replica/core/membership/seats.js'],
+    ['src/election/node/a.ts', '../../transport/nats/nats-link.js'],
+    ['src/election/node/a.ts', '../../pool/member/pool.js'],
+    ['src/election/node/a.ts', '../../map/calls/map-calls.js'],
+    ['src/election/node/a.ts', '../../host/replica-host.js'],
+    ['src/election/node/a.ts', '../../testing/index.js'],
     ['src/transport/a.ts', '../storage/a.js'],
-    ['src/pool/a.ts', '../node/node.js'],
-    ['src/node/a.ts', '../replica/replica.js'],
-    ['src/replica/replica.ts', '../host/replica-host.js'],
-    ['src/replica/replica.ts', '../core/host/host-core.js'],
+    ['src/transport/a.ts', '../election/node/node.js'],
+    ['src/transport/nats/a.ts', '../../pool/wire/codec.js'],
+    ['src/pool/core/a.ts', '../../election/core/elector.js'],
+    ['src/pool/member/a.ts', '../../replica/storage/segmented-log.js'],
+    ['src/replica/wire/a.ts', '../../pool/wire/codec.js'],
+    ['src/replica/core/replication/a.ts', '../raft/raft-group.js'],
+    ['src/replica/replica.ts', '../map/replicated-map.js'],
+    ['src/replica/replica.ts', '../host/core/host-core.js'],
+    ['src/map/a.ts', '../replica/index.js'],
+    ['src/map/calls/a.ts', '../commands.js'],
+    ['src/index.ts', './replica/storage/segmented-log.js'],
     ['src/replica/log/a.ts', '../machine/apply-queue.js'],
     ['src/replica/requests/a.ts', '../replica-shell.js'],
     ['src/replica/a.ts', '../base/errors.js'],
@@ -167,10 +180,9 @@ describe('the check finds', () => {
     ['src/client/a.ts', '../kv/server/kv-server.js'],
     ['src/kv/protocol/a.ts', '../client/kv-client.js'],
     ['src/kv/client/a.ts', '../server/kv-error.js'],
-    ['src/kv/client/a.ts', '../../replica/map/commands.js'],
+    ['src/kv/client/a.ts', '../../map/commands.js'],
     ['src/kv/server/a.ts', '../client/kv-tls.js'],
     ['src/kv/server/a.ts', '../../cli/exit.js'],
-    ['src/node/a.ts', '../testing/index.js'],
     ['src/index.ts', './thread/index.js'],
     ['src/helpers/a.ts', '../base/errors.js'],
   ])('%s importing %s', (path, target) => {

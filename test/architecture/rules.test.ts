@@ -28,7 +28,7 @@ test('one exported name has one meaning: two files of src never declare the same
   for (const { path, tokens } of files.filter((file) => !file.path.includes('.pb.'))) {
     for (const name of declaredExports(tokens)) homes.set(name, [...(homes.get(name) ?? []), path]);
   }
-  expect(homes.get('Node')).toEqual(['src/node/node.ts']);
+  expect(homes.get('Node')).toEqual(['src/election/node/node.ts']);
   expect([...homes].filter(([, paths]) => paths.length > 1)).toEqual([]);
 });
 
@@ -49,8 +49,8 @@ describe('what the checks see', () => {
       "import 'q';",
       "const r = import('r');",
     ].join('\n');
-    expect(readSource('src/node/a.ts', text).imports).toEqual([
-      { target: 'src/node/x.js', names: ['a', 'b', 'D'] },
+    expect(readSource('src/election/a.ts', text).imports).toEqual([
+      { target: 'src/election/x.js', names: ['a', 'b', 'D'] },
       { target: 'src/y.js', names: ['e'] },
       { target: 'p', names: [] },
       { target: 'q', names: [] },

@@ -32,8 +32,8 @@ const IMPORTS_OF_CLIENTS: ReadonlyMap<string, readonly string[]> = new Map([
   ['src/transport/nats/own-connection/import-client.ts', ['nats', '@nats-io/transport-node']],
   ['src/transport/http/import-undici.ts', ['undici']],
   ['src/transport/grpc/import-grpc.ts', ['@grpc/grpc-js']],
-  ['src/transport/postgres/import-pg.ts', ['pg']],
-  ['src/runtime/schedule/cron.ts', ['croner']],
+  ['src/pool/buckets/postgres/import-pg.ts', ['pg']],
+  ['src/schedule/cron.ts', ['croner']],
 ]);
 
 const SERVED_WITH_THE_PAGE = ['src/cli/text/time-text.js', 'src/cli/dashboard/page-protocol.js'];
@@ -51,10 +51,7 @@ const inFolder = (folder: string) => (path: string) => path.startsWith(`${folder
 /** What runs in production, as opposed to what users' tests run, and to the demonstration, which elects in memory. */
 const isLibrary = (path: string) => inSource(path) && !inFolder('src/testing')(path) && !inFolder('src/cli/demo')(path);
 
-const isPure = (path: string) => inFolder('src/base')(path) || inFolder('src/core')(path);
-const POOLS = /^src\/(?:pool|core\/pool|wire\/pool|storage\/journal)\b/;
-const REPLICAS =
-  /^src\/(?:replica|host|core\/host|core\/raft|core\/replication|wire\/replica|storage\/(?:segments|shared))\b/;
+const isPure = (path: string) => /^src\/(?:base|\w+\/core)\//.test(path);
 const CORE_CLASSES = ['Elector', 'Replicator', 'RaftGroup', 'VoterRules', 'MemberRules'];
 const isUserSide = ({ path }: SourceFile) => inFolder('src/thread/user')(path);
 
@@ -73,60 +70,61 @@ const PROCESS_STARTS = ['src/thread/worker/main.ts', 'src/cli/run/guard/guard.ts
 
 export const RULES: readonly Rule[] = [
   {
-    claim: 'src/base and src/core are pure: they use no clock, timer, randomness, promise or process',
+    claim:
+      'src/base and every core/ are pure: they import only each other, and use no clock, timer, randomness, promise or process',
     binds: isPure,
-    breaches: (file) => [...mentioning(file, IMPURE), ...importing(file, ({ target }) => !target.startsWith('src/'))],
+    breaches: (file) => [...mentioning(file, IMPURE), ...importing(file, ({ target }) => !isPure(target))],
     mutants: [
-      ...IMPURE.map((word) => ({ path: 'src/core/raft/a.ts', text: `const x = ${word};` })),
+      ...IMPURE.map((word) => ({ path: 'src/replica/core/raft/a.ts', text: `const x = ${word};` })),
       { path: 'src/base/a.ts', text: "import { hrtime } from 'node:process';" },
-      { path: 'src/core/pool/a.ts', text: "export * from 'eventemitter3';" },
+      { path: 'src/pool/core/a.ts', text: "export * from 'eventemitter3';" },
+      { path: 'src/schedule/core/a.ts', text: "import { systemClock } from '../../runtime/clock.js';" },
+      { path: 'src/host/core/a.ts', text: "import { Replica } from '../../replica/replica.js';" },
     ],
     innocent: {
-      path: 'src/core/election/a.ts',
+      path: 'src/election/core/a.ts',
       text: "/* Date */ const x = 'Promise'; // await\nconst y = x.process + `async`;",
     },
   },
   {
-    claim: 'below the products, the code that an election needs imports nothing of pools or replicas',
-    binds: (path) =>
-      /^src\/(?:index|wire|storage|transport|node|thread|client|kv\/(?:protocol|client))\b/.test(path) &&
-      !POOLS.test(path) &&
-      !REPLICAS.test(path),
-    breaches: (file) => importing(file, ({ target }) => POOLS.test(target) || REPLICAS.test(target)),
+    claim: 'the Replicator, the membership and the rules of hosts know only the voters of an election',
+    binds: (path) => /^src\/(?:replica\/core\/(?:replication|membership)|host\/core(?!\/covers))\//.test(path),
+    breaches: (file) =>
+      importing(file, ({ target }) => /^src\/election\/(?!core\/(?:electorate|seats)\.js)/.test(target)),
     mutants: [
-      { path: 'src/node/a.ts', text: "import { RaftGroup } from '../core/raft/raft-group.js';" },
-      { path: 'src/transport/nats/a.ts', text: "import { decode } from '../../wire/pool/decode.js';" },
-      { path: 'src/index.ts', text: "export { SegmentedLog } from './storage/segments/segmented-log.js';" },
+      {
+        path: 'src/replica/core/replication/a.ts',
+        text: "import { Elector } from '../../../election/core/elector.js';",
+      },
     ],
-    innocent: { path: 'src/node/a.ts', text: "import type { Elector } from '../core/election/elector.js';" },
+    innocent: { path: 'src/host/core/a.ts', text: "import type { StorageId } from '../../election/core/seats.js';" },
   },
   {
-    claim: 'pools and replicas import nothing of each other, in any layer',
-    binds: (path) => POOLS.test(path) || REPLICAS.test(path),
-    breaches: (file) => importing(file, ({ target }) => (POOLS.test(file.path) ? REPLICAS : POOLS).test(target)),
-    mutants: [
-      { path: 'src/pool/a.ts', text: "import { SegmentedLog } from '../storage/segments/segmented-log.js';" },
-      { path: 'src/wire/replica/a.ts', text: "import { decode } from '../pool/decode.js';" },
-    ],
-    innocent: { path: 'src/pool/a.ts', text: "import { decode } from '../wire/pool/decode.js';" },
+    claim: 'only the host imports its rules',
+    binds: (path) => inSource(path) && !inFolder('src/host')(path),
+    breaches: (file) => importing(file, ({ target }) => /^src\/host\/core\/(?!covers\/)/.test(target)),
+    mutants: [{ path: 'src/cli/a.ts', text: "import { HostCore } from '../host/core/host-core.js';" }],
+    innocent: { path: 'src/cli/a.ts', text: "import { ReplicaHost } from '../host/replica-host.js';" },
   },
   {
     claim: 'codecs, storage, transports and the client use the types of the cores, and never run a core',
-    binds: (path) => /^src\/(?:wire|storage|transport|client|kv\/(?:protocol|client)|metrics)\//.test(path),
+    binds: (path) =>
+      /^src\/(?:(?:\w+\/)?(?:wire|storage|buckets)|transport|client|kv\/(?:protocol|client)|metrics)\//.test(path),
     breaches: (file) => importing(file, ({ names }) => names.some((name) => CORE_CLASSES.includes(name))),
     mutants: CORE_CLASSES.map((name) => ({
       path: 'src/storage/a.ts',
-      text: `import { ${name} } from '../core/a.js';`,
+      text: `import { ${name} } from '../replica/core/a.js';`,
     })),
-    innocent: { path: 'src/storage/a.ts', text: "import type { LogEntry } from '../core/replication/a.js';" },
+    innocent: { path: 'src/storage/a.ts', text: "import type { LogEntry } from '../replica/core/replication/a.js';" },
   },
   {
     claim: 'a member of a pool has no disk: it imports no files, storage or voter',
-    binds: (path) => inFolder('src/pool/member')(path) || inFolder('src/core/pool/member')(path),
-    breaches: (file) => importing(file, ({ target }) => /^(?:node:)?fs\b|^src\/(?:storage|pool\/voter)\//.test(target)),
+    binds: (path) => inFolder('src/pool/member')(path) || inFolder('src/pool/core/member')(path),
+    breaches: (file) =>
+      importing(file, ({ target }) => /^(?:node:)?fs\b|^src\/(?:storage|pool\/(?:storage|voter))\//.test(target)),
     mutants: [
       { path: 'src/pool/member/a.ts', text: "import { writeFile } from 'node:fs/promises';" },
-      { path: 'src/pool/member/a.ts', text: "import { Journal } from '../../storage/journal/journal.js';" },
+      { path: 'src/pool/member/a.ts', text: "import { Journal } from '../storage/journal.js';" },
     ],
     innocent: { path: 'src/pool/member/a.ts', text: "import { hostname } from 'node:os';" },
   },
@@ -155,10 +153,10 @@ export const RULES: readonly Rule[] = [
           !/^src\/|^node:diagnostics_channel$/.test(target),
       ),
     mutants: [
-      { path: 'src/metrics/a.ts', text: "import { Node } from '../node/node.js';" },
+      { path: 'src/metrics/a.ts', text: "import { Node } from '../election/node/node.js';" },
       { path: 'src/metrics/a.ts', text: "import { monitorEventLoopDelay } from 'node:perf_hooks';" },
     ],
-    innocent: { path: 'src/metrics/a.ts', text: "import type { NodeStatus } from '../node/status.js';" },
+    innocent: { path: 'src/metrics/a.ts', text: "import type { NodeStatus } from '../election/node/status.js';" },
   },
   {
     claim:
@@ -179,8 +177,10 @@ export const RULES: readonly Rule[] = [
     claim: 'nothing that users run imports src/testing',
     binds: isLibrary,
     breaches: (file) => importing(file, ({ target }) => target.startsWith('src/testing/')),
-    mutants: [{ path: 'src/node/a.ts', text: "import { SimulatedClock } from '../testing/clock/simulated-clock.js';" }],
-    innocent: { path: 'src/node/a.ts', text: "import type { Clock } from './loop/clock.js';" },
+    mutants: [
+      { path: 'src/election/a.ts', text: "import { SimulatedClock } from '../testing/clock/simulated-clock.js';" },
+    ],
+    innocent: { path: 'src/election/a.ts', text: "import type { Clock } from './loop/clock.js';" },
   },
   {
     claim:
@@ -196,9 +196,9 @@ export const RULES: readonly Rule[] = [
       { path: 'src/transport/nats/a.ts', text: "let client: import('nats').NatsConnection;" },
       { path: 'src/transport/http/a.ts', text: "import { Pool } from 'undici';" },
       { path: 'src/metrics/a.ts', text: "import type { Registry } from 'prom-client';" },
-      { path: 'src/node/a.ts', text: "import type { Logger } from 'pino';" },
+      { path: 'src/election/a.ts', text: "import type { Logger } from 'pino';" },
       { path: 'src/wire/a.ts', text: "import protobuf from 'protobufjs';" },
-      { path: 'src/node/a.ts', text: "import { harm } from '../../test/harm.js';" },
+      { path: 'src/election/a.ts', text: "import { harm } from '../../test/harm.js';" },
     ],
     innocent: { path: 'src/transport/nats/a.ts', text: "const names = ['nats']; await import(name);" },
   },
@@ -213,10 +213,10 @@ export const RULES: readonly Rule[] = [
       ...mentioning(file, ['SharedArrayBuffer', 'Atomics']),
     ],
     mutants: [
-      { path: 'src/node/a.ts', text: "import { Worker } from 'node:worker_threads';" },
+      { path: 'src/election/a.ts', text: "import { Worker } from 'node:worker_threads';" },
       { path: 'src/storage/a.ts', text: 'const memory = new SharedArrayBuffer(8);' },
     ],
-    innocent: { path: 'src/node/a.ts', text: "const name = 'node:worker_threads';" },
+    innocent: { path: 'src/election/a.ts', text: "const name = 'node:worker_threads';" },
   },
   {
     claim: 'the two sides of a thread meet in src/thread/between alone: neither imports the other',
@@ -246,39 +246,39 @@ export const RULES: readonly Rule[] = [
         )
         .map(({ text }) => `asks for instanceof ${text}`),
     mutants: [
-      { path: 'src/node/a.ts', text: 'if (cause instanceof Error) throw cause;' },
+      { path: 'src/election/a.ts', text: 'if (cause instanceof Error) throw cause;' },
       { path: 'src/transport/http/a.ts', text: 'const all = cause instanceof AggregateError;' },
     ],
-    innocent: { path: 'src/node/a.ts', text: 'if (cause instanceof GraftError || isError(cause)) throw cause;' },
+    innocent: { path: 'src/election/a.ts', text: 'if (cause instanceof GraftError || isError(cause)) throw cause;' },
   },
   {
     claim: 'no code is made from strings',
     binds: (path) => path.startsWith('src/'),
     breaches: (file) => mentioning(file, ['eval', 'Function', 'globalThis.eval', 'globalThis.Function']),
     mutants: [
-      { path: 'src/wire/election/graft.pb.ts', text: "new Function('return 1');" },
-      { path: 'src/node/a.ts', text: "eval('1');" },
-      { path: 'src/node/a.ts', text: "globalThis.eval('1');" },
+      { path: 'src/election/wire/graft.pb.ts', text: "new Function('return 1');" },
+      { path: 'src/election/a.ts', text: "eval('1');" },
+      { path: 'src/election/a.ts', text: "globalThis.eval('1');" },
     ],
-    innocent: { path: 'src/node/a.ts', text: 'const f = function () { return x.eval; };' },
+    innocent: { path: 'src/election/a.ts', text: 'const f = function () { return x.eval; };' },
   },
   {
     claim: 'src keeps no state at module level: two clusters in one process share nothing',
     binds: (path) => inSource(path) && !PROCESS_STARTS.includes(path),
     breaches: ({ tokens }) => [...moduleVariables(tokens), ...mutableConstants(tokens), ...mutableStatics(tokens)],
     mutants: [
-      { path: 'src/node/a.ts', text: 'let count = 0;' },
-      { path: 'src/node/a.ts', text: 'export var count = 0;' },
-      { path: 'src/node/a.ts', text: 'const nodes = new Map<string, Node>();' },
-      { path: 'src/node/a.ts', text: 'const timers = new MergedTimers(systemClock);' },
-      { path: 'src/node/a.ts', text: 'const nodes: Set<Node> = new Set();' },
-      { path: 'src/node/a.ts', text: 'export const nodes: Node[] = [];' },
-      { path: 'src/node/a.ts', text: "const names = ['a', 'b'];" },
-      { path: 'src/node/a.ts', text: 'const cache: Record<string, Node> = {};' },
-      { path: 'src/node/a.ts', text: 'class A { static count = 0; }' },
+      { path: 'src/election/a.ts', text: 'let count = 0;' },
+      { path: 'src/election/a.ts', text: 'export var count = 0;' },
+      { path: 'src/election/a.ts', text: 'const nodes = new Map<string, Node>();' },
+      { path: 'src/election/a.ts', text: 'const timers = new MergedTimers(systemClock);' },
+      { path: 'src/election/a.ts', text: 'const nodes: Set<Node> = new Set();' },
+      { path: 'src/election/a.ts', text: 'export const nodes: Node[] = [];' },
+      { path: 'src/election/a.ts', text: "const names = ['a', 'b'];" },
+      { path: 'src/election/a.ts', text: 'const cache: Record<string, Node> = {};' },
+      { path: 'src/election/a.ts', text: 'class A { static count = 0; }' },
     ],
     innocent: {
-      path: 'src/node/a.ts',
+      path: 'src/election/a.ts',
       text: `const names = ['a', 'b'] as const;
         const ids: readonly string[] = ['a'];
         const known: ReadonlySet<string> = new Set(ids);
@@ -300,12 +300,12 @@ export const RULES: readonly Rule[] = [
     binds: inSource,
     breaches: ({ tokens }) => unusedResults(tokens),
     mutants: [
-      { path: 'src/node/a.ts', text: 'try { decodeURIComponent(text); return true; } catch { return false; }' },
-      { path: 'src/node/a.ts', text: 'check(); if (isGiven) void JSON.parse(text);' },
-      { path: 'src/node/a.ts', text: "try { new Intl.DateTimeFormat('en', { timeZone }); } catch { fail(); }" },
+      { path: 'src/election/a.ts', text: 'try { decodeURIComponent(text); return true; } catch { return false; }' },
+      { path: 'src/election/a.ts', text: 'check(); if (isGiven) void JSON.parse(text);' },
+      { path: 'src/election/a.ts', text: "try { new Intl.DateTimeFormat('en', { timeZone }); } catch { fail(); }" },
     ],
     innocent: {
-      path: 'src/node/a.ts',
+      path: 'src/election/a.ts',
       text: '{ const url = new URL(text); Array.from(all).forEach(close); return decodeURIComponent(url.hash); }',
     },
   },
@@ -319,12 +319,12 @@ export const RULES: readonly Rule[] = [
       ...importing(file, ({ target }) => /^(?:node:)?timers/.test(target)),
     ],
     mutants: [
-      { path: 'src/node/node.ts', text: 'setTimeout(tick, 100);' },
+      { path: 'src/election/node/node.ts', text: 'setTimeout(tick, 100);' },
       { path: 'src/transport/nats/nats-rpc-driver.ts', text: 'const timer = setInterval(() => tick(), 100);' },
-      { path: 'src/node/node.ts', text: 'await once(node, event, { signal: AbortSignal.timeout(100) });' },
-      { path: 'src/node/node.ts', text: "import { setTimeout as sleep } from 'node:timers/promises';" },
+      { path: 'src/election/node/node.ts', text: 'await once(node, event, { signal: AbortSignal.timeout(100) });' },
+      { path: 'src/election/node/node.ts', text: "import { setTimeout as sleep } from 'node:timers/promises';" },
     ],
-    innocent: { path: 'src/node/node.ts', text: 'clock.setTimer(100, () => clearTimeout(timer));' },
+    innocent: { path: 'src/election/node/node.ts', text: 'clock.setTimer(100, () => clearTimeout(timer));' },
   },
 ];
 

@@ -3,14 +3,14 @@ import { fileURLToPath } from 'node:url';
 import { type Token, tokenize } from './tokens.js';
 
 export interface SourceFile {
-  /** From the project's folder: `src/node/node.ts`. */
+  /** From the project's folder: `src/election/node/node.ts`. */
   readonly path: string;
   readonly tokens: readonly Token[];
   readonly imports: readonly Import[];
 }
 
 export interface Import {
-  /** As a path from the project's folder where it is relative, with `.js`: `src/node/node.js`; else as written. */
+  /** As a path from the project's folder where it is relative, with `.js`: `src/election/node/node.js`; else as written. */
   readonly target: string;
   /** The names taken, before any `as`; empty for `import 'x'`, `import('x')` and `* as x`. */
   readonly names: readonly string[];

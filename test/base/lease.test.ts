@@ -3,9 +3,9 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { leaseDurationMs, SentRounds } from '../../src/base/lease.js';
 import { parseNodeId } from '../../src/base/names.js';
-import { LeaderState } from '../../src/core/election/leader-state.js';
-import { settle } from '../../src/core/election/options.js';
-import { heartbeatResponse } from '../core/election/electors.js';
+import { LeaderState } from '../../src/election/core/leader-state.js';
+import { settle } from '../../src/election/core/options.js';
+import { heartbeatResponse } from '../election/core/electors.js';
 
 describe('leaseDurationMs', () => {
   test('by default is a little over 452 ms', () => {

@@ -3,12 +3,12 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { GraftError, publishedText } from '../../src/base/errors.js';
-import { parsePoolName } from '../../src/core/pool/ids.js';
 import { VoterClient } from '../../src/pool/client/pool-client.js';
+import { parsePoolName } from '../../src/pool/core/ids.js';
 import { NodeClock } from '../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
 import { PoolSim } from '../pool/pool-sim.js';
-import { Stage } from '../runtime/schedule/stage.js';
+import { Stage } from '../schedule/stage.js';
 
 const PASSWORD = 'made-up-123';
 const failure = await promisify(execFile)('false', [`--password=${PASSWORD}`]).catch((error: Error) => error);

@@ -1,12 +1,12 @@
 // What `graft status --pool` and the dashboard make of answers that differ.
 import { describe, expect, test } from 'vitest';
 import { parseNodeId } from '../../src/base/names.js';
-import { type ElectionName, parseElectionName, parsePoolName } from '../../src/core/pool/ids.js';
 import { isAllLed, overviewOf, overviewOfMembers } from '../../src/pool/client/pool-overview.js';
 import { VoterReports } from '../../src/pool/client/voter-reports.js';
+import { type ElectionName, parseElectionName, parsePoolName } from '../../src/pool/core/ids.js';
 import { ReportBuilder } from '../../src/pool/voter/reports.js';
-import { decodeMemberReport, encodeRecord } from '../../src/wire/pool/bucket-json.js';
-import { MAX_REPORTED, type Report } from '../../src/wire/pool/codec.js';
+import { decodeMemberReport, encodeRecord } from '../../src/pool/wire/bucket-json.js';
+import { MAX_REPORTED, type Report } from '../../src/pool/wire/codec.js';
 import { seenSpread, voterReport } from './pool-reports.js';
 
 const EVEN = seenSpread([45, 45]);

@@ -3,14 +3,14 @@
 import { expect, test } from 'vitest';
 import { parseNodeId } from '../../src/base/names.js';
 import { MAX_ERROR_LENGTH } from '../../src/base/printable.js';
-import { parseElectionName, parsePoolName } from '../../src/core/pool/ids.js';
-import { MAX_CLAIMS } from '../../src/core/pool/messages.js';
-import { MAX_FAILURES, MAX_METADATA_LENGTH } from '../../src/core/pool/profile.js';
+import { readBucketServers } from '../../src/pool/buckets/jetstream/stream-settings.js';
 import { VoterClient } from '../../src/pool/client/pool-client.js';
+import { parseElectionName, parsePoolName } from '../../src/pool/core/ids.js';
+import { MAX_CLAIMS } from '../../src/pool/core/messages.js';
+import { MAX_FAILURES, MAX_METADATA_LENGTH } from '../../src/pool/core/profile.js';
+import { encodePoolMessage, MAX_LOOKED_UP, MAX_POOL_PAYLOAD_BYTES } from '../../src/pool/wire/codec.js';
 import { NodeClock } from '../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
-import { readBucketServers } from '../../src/transport/nats/jetstream/stream-settings.js';
-import { encodePoolMessage, MAX_LOOKED_UP, MAX_POOL_PAYLOAD_BYTES } from '../../src/wire/pool/codec.js';
 import { PoolSim } from '../pool/pool-sim.js';
 
 test('the voters name a failing shard beyond the first 500, with the age of its error', async () => {

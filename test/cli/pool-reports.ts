@@ -1,6 +1,6 @@
 import { parseNodeId } from '../../src/base/names.js';
-import { parseElectionName, parsePoolName } from '../../src/core/pool/ids.js';
-import type { PoolReport, Report } from '../../src/wire/pool/codec.js';
+import { parseElectionName, parsePoolName } from '../../src/pool/core/ids.js';
+import type { PoolReport, Report } from '../../src/pool/wire/codec.js';
 
 /** Makes a voter's view of 90 shards, of which the members `m1`, `m2` and so on lead so many. */
 export function seenSpread(led: readonly number[], more: Partial<PoolReport> = {}): PoolReport {

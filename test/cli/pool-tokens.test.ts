@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { overviewOf } from '../../src/pool/client/pool-overview.js';
 import { ReportBuilder } from '../../src/pool/voter/reports.js';
-import { decodePoolMessage, encodePoolMessage } from '../../src/wire/pool/codec.js';
-import { POOL, Stage } from '../core/pool/stage.js';
+import { decodePoolMessage, encodePoolMessage } from '../../src/pool/wire/codec.js';
+import { POOL, Stage } from '../pool/core/stage.js';
 
 function shown(stage, voters) {
   const reports = voters.map((id) => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Round } from '../../src/client/cluster-status.js';
 import { adviseCluster } from '../../src/client/cluster-timings.js';
 import { readArrival } from '../../src/transport/control/node-report.js';
-import { CLUSTER, Sim } from '../node/sim.js';
+import { CLUSTER, Sim } from '../election/node/sim.js';
 
 const FAULTS = {
   'delays all messages': ({ network }) => {

@@ -1,7 +1,7 @@
 import { connect, type NatsConnection } from 'nats';
 import { parseNodeId } from '../../src/base/names.js';
 import { parseTimings, type Timings } from '../../src/base/timings.js';
-import { type Measured, NOTHING_MEASURED, type Spread } from '../../src/core/tuning/measured.js';
+import { type Measured, NOTHING_MEASURED, type Spread } from '../../src/election/core/tuning/measured.js';
 import type { NodeReport } from '../../src/transport/control/node-report.js';
 import { VERSION } from '../../src/version.js';
 

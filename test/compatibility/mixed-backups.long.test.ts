@@ -7,7 +7,7 @@ import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../scripts/harness/ports.mjs';
 import * as client from '../../src/client/index.js';
-import * as replica from '../../src/host/index.js';
+import * as replica from '../../src/replica/index.js';
 import * as grpc from '../../src/transport/grpc/index.js';
 import * as http from '../../src/transport/http/index.js';
 import * as nats from '../../src/transport/nats/index.js';

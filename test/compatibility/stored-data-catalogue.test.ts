@@ -1,7 +1,7 @@
 // The directories in test/fixtures/stored-catalogue-1 and -2 open, and the operations that were in progress come to their end.
 import { readdir, readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
+import { ReplicaHost, ReplicatedMap } from '../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver, SimulatedHostStorage, seededRng } from '../../src/testing/index.js';
 import { Hosts } from '../host/hosts.js';
 import {

@@ -2,7 +2,13 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
-import { forceNewCluster, PersistentStateMachine, Replica, ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
+import {
+  forceNewCluster,
+  PersistentStateMachine,
+  Replica,
+  ReplicaHost,
+  ReplicatedMap,
+} from '../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import {
   afterRestore,

@@ -1,7 +1,7 @@
 // Hosts with placed groups, and backups of their cluster, as release 0.4 wrote them.
 import { describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { ReplicaHost } from '../../src/host/index.js';
+import { ReplicaHost } from '../../src/replica/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { graftHere } from '../cli/graft-here.js';
 import {

@@ -3,7 +3,7 @@ import prom from 'prom-client';
 import { describe, expect, test, vi } from 'vitest';
 import { PoolMetrics } from '../../src/metrics/index.js';
 import { Pool } from '../../src/pool/index.js';
-import { closedAfterTest } from '../pool/postgres/members.js';
+import { closedAfterTest } from '../pool/buckets/postgres/members.js';
 import { startPostgres } from '../support/pool-backends.js';
 import { readFixture, setWallClock } from './stored-data-fixtures.js';
 

@@ -6,7 +6,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { ClusterClient, type NodeReport } from '../../src/client/index.js';
-import { ReplicatedMap } from '../../src/host/index.js';
+import { ReplicatedMap } from '../../src/replica/index.js';
 import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { GraftProcess } from '../cli/graft-process.js';
 import { runsAll } from '../support/rounds.js';

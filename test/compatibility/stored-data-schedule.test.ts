@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { EPOCH_MS, every, Stage } from '../runtime/schedule/stage.js';
+import { EPOCH_MS, every, Stage } from '../schedule/stage.js';
 
 test('a schedule record of release 0.4 keeps its retry, its manual run, its gap and its error', async () => {
   const stage = new Stage();

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { ensureSqlite } from '../../scripts/ensure-sqlite.mjs';
-import { Replica, restoreSnapshot } from '../../src/host/index.js';
+import { Replica, restoreSnapshot } from '../../src/replica/index.js';
 import { SqliteStateMachine } from '../../src/sqlite/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import {

@@ -1,9 +1,9 @@
-/** test/node/go-graft/README.md says where our test of each of nats-io/graft's claims is: it must be there. */
+/** test/election/node/go-graft/README.md says where our test of each of nats-io/graft's claims is: it must be there. */
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 
 const ROOT = new URL('../../', import.meta.url);
-const PAGE = readFileSync(new URL('test/node/go-graft/README.md', ROOT), 'utf8');
+const PAGE = readFileSync(new URL('test/election/node/go-graft/README.md', ROOT), 'utf8');
 
 /** Every test function of nats-io/graft, by file. */
 const GO_TESTS: Readonly<Record<string, readonly string[]>> = {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { mapScheduleStore, ReplicatedMap } from '../../src/host/index.js';
+import { mapScheduleStore, ReplicatedMap } from '../../src/replica/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { graftHere } from '../cli/graft-here.js';
 import { codeBlocks } from './code-blocks.js';

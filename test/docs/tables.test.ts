@@ -57,7 +57,7 @@ describe('docs/reference/options.md', () => {
   });
 
   test('lists under "Maps" the fields that a map adds to those of a replica', async () => {
-    const source = await readFile(new URL('../../src/replica/map/map-options.ts', import.meta.url), 'utf8');
+    const source = await readFile(new URL('../../src/map/map-options.ts', import.meta.url), 'utf8');
     const [body = ''] = /^export interface MapOptions[^}]*/m.exec(source) ?? [];
     expect(await namesIn(PAGE, 'Maps')).toEqual(body.match(/(?<=^ {2}readonly )\w+/gm));
   });

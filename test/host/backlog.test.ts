@@ -1,6 +1,6 @@
 // A copy that has many commands to apply (docs/internals/groups.md, rules G13 and G28), in simulated time.
 import { expect, test } from 'vitest';
-import { Replica } from '../../src/host/index.js';
+import { Replica } from '../../src/replica/index.js';
 import { Hosts } from './hosts.js';
 
 const COMMAND_MS = 20;

@@ -7,7 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
 import { BackupDirectory } from '../../src/host/backup/backup-directory.js';
-import { ReplicatedMap } from '../../src/host/index.js';
+import { ReplicatedMap } from '../../src/replica/index.js';
 import { scratchDirectory } from '../storage/scratch.js';
 import { Hosts } from './hosts.js';
 import { settle } from './real-files.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
+import { ReplicaHost, ReplicatedMap } from '../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import { QUICK } from '../cli/backup/stage.js';
 import { scratchDirectory } from '../storage/scratch.js';

@@ -1,6 +1,6 @@
 // The groups of a host share its limits (docs/internals/groups.md, rule G12, bounds).
 import { expect, test } from 'vitest';
-import { Replica } from '../../src/host/index.js';
+import { Replica } from '../../src/replica/index.js';
 import { hasBudget } from '../../src/replica/limits/limits.js';
 import { Hosts } from './hosts.js';
 

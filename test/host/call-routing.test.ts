@@ -1,6 +1,6 @@
 // A group with a working majority is served through every host (docs/internals/groups.md, rule G28), in simulated time.
 import { expect, test } from 'vitest';
-import { Replica } from '../../src/host/index.js';
+import { Replica } from '../../src/replica/index.js';
 import { manageDatabase } from '../../src/replica/machine/persistent/managed-database.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { Hosts } from './hosts.js';

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
-import { ReplicaHost } from '../../src/host/index.js';
+import { ReplicaHost } from '../../src/replica/index.js';
 import { GrpcRpcDriver } from '../../src/transport/grpc/index.js';
 import { HttpRpcDriver } from '../../src/transport/http/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';

@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { CallRouter } from '../../src/host/calls/call-router.js';
 import { CallServer } from '../../src/host/calls/call-server.js';
-import { GraftError, ReplicatedMap } from '../../src/host/index.js';
+import { GraftError, ReplicatedMap } from '../../src/replica/index.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { Hosts } from './hosts.js';
 

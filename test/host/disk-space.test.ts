@@ -2,10 +2,10 @@
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, test, vi } from 'vitest';
 import { HostDisk } from '../../src/host/capacity/host-disk.js';
+import { DEFAULT_CLEANING } from '../../src/host/storage/cleaner.js';
+import { SegmentedSharedLog } from '../../src/host/storage/shared-log.js';
+import { SharedVolume } from '../../src/host/storage/shared-volume.js';
 import { DiskShare } from '../../src/replica/capacity/disk-share.js';
-import { DEFAULT_CLEANING } from '../../src/storage/shared/cleaner.js';
-import { SegmentedSharedLog } from '../../src/storage/shared/shared-log.js';
-import { SharedVolume } from '../../src/storage/shared/shared-volume.js';
 import { SmallDisk } from '../storage/small-disk.js';
 import { documentedHostBytes } from '../support/disk-formula.js';
 import { rounds } from '../support/rounds.js';

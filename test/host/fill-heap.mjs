@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
 const [library, directory, kind] = process.argv.slice(2);
-const { Replica, ReplicaHost, ReplicatedMap } = await import(pathToFileURL(`${library}/host/index.js`).href);
+const { Replica, ReplicaHost, ReplicatedMap } = await import(pathToFileURL(`${library}/replica/index.js`).href);
 const { MemoryNetwork, MockRpcDriver } = await import(pathToFileURL(`${library}/testing/index.js`).href);
 const KEYS = 50;
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { HostPace } from '../../src/host/capacity/pace.js';
-import { Replica, ReplicatedMap, verifySnapshot } from '../../src/host/index.js';
+import { Replica, ReplicatedMap, verifySnapshot } from '../../src/replica/index.js';
 import { scratchDirectory } from '../storage/scratch.js';
 import { Hosts } from './hosts.js';
 import { settle } from './real-files.js';

@@ -1,8 +1,8 @@
 // What has gone wrong with many groups in other systems. Each test names the reports that it comes from. The power failures
-// during cleaning and removal (raft-engine#142, #193, #288) are in test/storage/shared.
+// during cleaning and removal (raft-engine#142, #193, #288) are in test/host/storage.
 import { expect, test } from 'vitest';
-import { ReplicatedMap } from '../../src/host/index.js';
-import { encodeFrame } from '../../src/wire/election/codec.js';
+import { encodeFrame } from '../../src/election/wire/codec.js';
+import { ReplicatedMap } from '../../src/replica/index.js';
 import { rounds } from '../support/rounds.js';
 import { bundleIn } from '../verification/simulation/hosts/world.js';
 import { Hosts, startKeepingDriver } from './hosts.js';

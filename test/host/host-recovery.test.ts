@@ -2,7 +2,7 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { recoverHost } from '../../src/host/backup/host-recovery.js';
-import { ReplicatedMap } from '../../src/host/index.js';
+import { ReplicatedMap } from '../../src/replica/index.js';
 import { ReplicaControl } from '../../src/replica/replica-control.js';
 import { seededRng } from '../../src/testing/index.js';
 import { Hosts } from './hosts.js';

@@ -3,8 +3,8 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { HostRequests, notRun } from '../../src/host/links/host-requests.js';
 import { RequestSessions } from '../../src/host/links/request-sessions.js';
 import { SessionOutbox } from '../../src/host/links/session-outbox.js';
+import { decodeSessionMessage, encodeSessionMessage, SESSION_SLOTS } from '../../src/host/wire/codec.js';
 import { seededRng } from '../../src/testing/index.js';
-import { decodeSessionMessage, encodeSessionMessage, SESSION_SLOTS } from '../../src/wire/host/codec.js';
 
 afterEach(() => void vi.restoreAllMocks());
 

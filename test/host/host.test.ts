@@ -1,7 +1,7 @@
 // A ReplicaHost as its user meets it (docs/internals/groups.md).
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
-import { Replica, ReplicatedMap } from '../../src/host/index.js';
+import { Replica, ReplicatedMap } from '../../src/replica/index.js';
 import { Hosts } from './hosts.js';
 
 const leading = (hosts) => hosts.ids.map((id) => hosts.host(id).status().leading);

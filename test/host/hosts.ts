@@ -1,6 +1,6 @@
 // Hosts on a network, disks and clocks in memory, in simulated time.
 import { onTestFinished } from 'vitest';
-import { ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
+import { ReplicaHost, ReplicatedMap } from '../../src/replica/index.js';
 import {
   MemoryNetwork,
   MockRpcDriver,

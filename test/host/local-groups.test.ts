@@ -2,7 +2,7 @@
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
-import { ReplicatedMap } from '../../src/host/index.js';
+import { ReplicatedMap } from '../../src/replica/index.js';
 import { Hosts } from './hosts.js';
 
 test('a copy that is moved away while it joins stops asking, and is deleted', async () => {

@@ -1,8 +1,8 @@
 // A new group gets its machine version from a majority (docs/internals/replication.md, rule 46, machine versions).
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { HostVersions } from '../../src/host/catalogue/host-versions.js';
-import { Replica } from '../../src/host/index.js';
 import { GroupDriver } from '../../src/host/local/group-driver.js';
+import { Replica } from '../../src/replica/index.js';
 import { MIN_RANDOM_INDEX } from '../../src/replica/machine/first-index.js';
 import { Hosts } from './hosts.js';
 

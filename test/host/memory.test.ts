@@ -4,7 +4,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { CacheSweeper } from '../../src/host/capacity/cache-sweeper.js';
 import { HostDisk } from '../../src/host/capacity/host-disk.js';
 import { HostHeaps } from '../../src/host/capacity/host-heaps.js';
-import { Replica, ReplicatedMap } from '../../src/host/index.js';
+import { Replica, ReplicatedMap } from '../../src/replica/index.js';
 import { verdictOf } from '../support/verdict.js';
 import { Hosts, startKeepingDriver } from './hosts.js';
 import { shellOf } from './shells.js';

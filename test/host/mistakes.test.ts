@@ -1,6 +1,6 @@
 // Wrong uses of a host get an error that says what to do, and do no harm.
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Replica, ReplicatedMap } from '../../src/host/index.js';
+import { Replica, ReplicatedMap } from '../../src/replica/index.js';
 import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
 import { MockRpcDriver, NodeClock, seededRng } from '../../src/testing/index.js';
 import { Hosts } from './hosts.js';

@@ -2,16 +2,16 @@
 // well, and without it the harm appears.
 
 import { afterEach, expect, test, vi } from 'vitest';
-import { CopyRules } from '../../src/core/host/copy-rules.js';
-import { LeaderRules } from '../../src/core/host/leader-rules.js';
-import { RemovalRules } from '../../src/core/host/removal-rules.js';
 import { Catalogue } from '../../src/host/catalogue/catalogue.js';
 import { CatalogueMachine } from '../../src/host/catalogue/catalogue-machine.js';
 import { LiveFacts } from '../../src/host/catalogue/live-facts.js';
-import { ReplicatedMap } from '../../src/host/index.js';
+import { CopyRules } from '../../src/host/core/copy-rules.js';
+import { LeaderRules } from '../../src/host/core/leader-rules.js';
+import { RemovalRules } from '../../src/host/core/removal-rules.js';
+import { encodeBundle } from '../../src/host/wire/codec.js';
+import { ReplicatedMap } from '../../src/replica/index.js';
 import { seededRng } from '../../src/testing/index.js';
 import { publishedIn } from '../../src/testing/network/memory-channel.js';
-import { encodeBundle } from '../../src/wire/host/codec.js';
 import { bundleIn } from '../verification/simulation/hosts/world.js';
 import { Hosts } from './hosts.js';
 

@@ -1,6 +1,6 @@
 // Rule 25, transfer, in groups whose leaders sleep.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { RaftLeadership } from '../../src/core/raft/leadership.js';
+import { RaftLeadership } from '../../src/replica/core/raft/leadership.js';
 import { Hosts } from './hosts.js';
 
 function slowDown(hosts, ids, syncMs = 1_200) {

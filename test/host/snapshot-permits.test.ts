@@ -1,6 +1,6 @@
 // No receiver of snapshots holds up the others (docs/internals/groups.md, rule G12, bounds).
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Replica } from '../../src/host/index.js';
+import { Replica } from '../../src/replica/index.js';
 import { ReplicaChannel } from '../../src/replica/peers/replica-channel.js';
 import { Hosts } from './hosts.js';
 

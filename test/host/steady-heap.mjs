@@ -2,7 +2,7 @@
 import { pathToFileURL } from 'node:url';
 
 const [library, directory] = process.argv.slice(2);
-const { Replica, ReplicaHost, ReplicatedMap } = await import(pathToFileURL(`${library}/host/index.js`).href);
+const { Replica, ReplicaHost, ReplicatedMap } = await import(pathToFileURL(`${library}/replica/index.js`).href);
 const { MemoryNetwork, MockRpcDriver } = await import(pathToFileURL(`${library}/testing/index.js`).href);
 
 globalThis.otherData = Array.from({ length: 80 }, () => new Array(131_072).fill(0.5));

@@ -1,8 +1,8 @@
 // What the groups of a host do not send, since thousands of them would send it at once (rules G8 and G11).
 import { expect, test } from 'vitest';
+import { decodeBundle } from '../../src/host/wire/codec.js';
+import { decodeReplicaMessage } from '../../src/replica/wire/codec.js';
 import { publishedIn } from '../../src/testing/network/memory-channel.js';
-import { decodeBundle } from '../../src/wire/host/codec.js';
-import { decodeReplicaMessage } from '../../src/wire/replica/codec.js';
 import { Hosts } from './hosts.js';
 
 /** Collects the kinds of the log messages that groups send from now on. */

@@ -1,10 +1,10 @@
 // Hosts whose timings differ, or change at a restart (rules 7, 8, G3 and G7).
 import { buffer } from 'node:stream/consumers';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Sleep } from '../../src/core/election/sleep.js';
-import { VoterState } from '../../src/core/election/voter-state.js';
+import { Sleep } from '../../src/election/core/sleep.js';
+import { VoterState } from '../../src/election/core/voter-state.js';
+import { GroupView } from '../../src/host/storage/group-view.js';
 import { ReplicaControl } from '../../src/replica/replica-control.js';
-import { GroupView } from '../../src/storage/shared/group-view.js';
 import { Hosts } from './hosts.js';
 
 const SHORT = { timings: 'default' };

@@ -5,7 +5,7 @@ import { diagnose } from '../../src/base/remedies.js';
 import { checkGaps } from '../../src/host/backup/force-new-cluster.js';
 import { recoverHost } from '../../src/host/backup/host-recovery.js';
 import { RecoveringLog } from '../../src/replica/backup/recovering-log.js';
-import { frameState, SnapshotFile, StateDigest } from '../../src/storage/segments/snapshot-format.js';
+import { frameState, SnapshotFile, StateDigest } from '../../src/replica/storage/snapshot-format.js';
 import { recordWarnings } from '../support/warnings.js';
 import { Hosts } from './hosts.js';
 

@@ -1,7 +1,7 @@
 // A group's preferred host stays unwell (docs/internals/groups.md, rules G13 and G28), in simulated time.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { LeaderRules } from '../../src/core/host/leader-rules.js';
 import { CallRouter } from '../../src/host/calls/call-router.js';
+import { LeaderRules } from '../../src/host/core/leader-rules.js';
 import { Hosts } from './hosts.js';
 
 afterEach(() => void vi.restoreAllMocks());

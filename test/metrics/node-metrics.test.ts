@@ -2,8 +2,8 @@
 import * as prom from 'prom-client';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeMetrics } from '../../src/metrics/node-metrics.js';
-import { FaultyLog } from '../node/faulty-log.js';
-import { Sim } from '../node/sim.js';
+import { FaultyLog } from '../election/node/faulty-log.js';
+import { Sim } from '../election/node/sim.js';
 import { type Samples, samplesOf } from './exposition.js';
 
 interface World {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { ORPHANED_FOR_MS } from '../../src/core/pool/orphans.js';
 import { BucketOrphans } from '../../src/pool/client/bucket-orphans.js';
-import { encodeRecord } from '../../src/wire/pool/bucket-json.js';
+import { ORPHANED_FOR_MS } from '../../src/pool/core/orphans.js';
+import { encodeRecord } from '../../src/pool/wire/bucket-json.js';
 
 const FOUND = [{ election: 'backup', session: 7 }];
 

@@ -1,9 +1,9 @@
 // A bucket that loses writes or is recreated, and members that remember the record of a schedule.
 import { describe, expect, test } from 'vitest';
 import { BucketScheduleStore } from '../../src/pool/member/bucket-schedule-store.js';
+import { IDENTITY_KEY } from '../../src/pool/wire/bucket-json.js';
 import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
-import { IDENTITY_KEY } from '../../src/wire/pool/bucket-json.js';
-import { EPOCH_MS } from '../runtime/schedule/stage.js';
+import { EPOCH_MS } from '../schedule/stage.js';
 
 const KEY = 'orders.schedules.report';
 const MISSING = { revision: 0, value: undefined };

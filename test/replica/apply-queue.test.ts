@@ -1,7 +1,7 @@
 // Rule 27, applying: each replica applies the committed entries, in order, and nothing else.
 
 import { expect, test } from 'vitest';
-import type { LogEntry } from '../../src/core/replication/log.js';
+import type { LogEntry } from '../../src/replica/core/replication/log.js';
 import { ownLimits } from '../../src/replica/limits/limits.js';
 import { ApplyQueue } from '../../src/replica/machine/apply-queue.js';
 import { SimulatedClock } from '../../src/testing/index.js';

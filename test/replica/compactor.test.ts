@@ -1,4 +1,4 @@
-// The backoff and the waits of `Compactor`. test/core/replication/compaction-plan.test.ts has its decisions.
+// The backoff and the waits of `Compactor`. test/replica/core/replication/compaction-plan.test.ts has its decisions.
 import { afterEach, expect, test, vi } from 'vitest';
 import { Compactor } from '../../src/replica/snapshots/compactor.js';
 import { SnapshotTaker } from '../../src/replica/snapshots/snapshots.js';

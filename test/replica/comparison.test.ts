@@ -1,10 +1,10 @@
 // Rule 46, machine versions, and rule 47, checksums.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { MachineVersions } from '../../src/core/raft/machine-versions.js';
-import type { Entry, ReplicationOptions } from '../../src/host/index.js';
+import { MapMachine } from '../../src/map/map-machine.js';
+import { MachineVersions } from '../../src/replica/core/raft/machine-versions.js';
+import type { Entry, ReplicationOptions } from '../../src/replica/index.js';
 import { Checksums } from '../../src/replica/machine/checksums.js';
 import { ReplicatedState } from '../../src/replica/machine/replicated-state.js';
-import { MapMachine } from '../../src/replica/map/map-machine.js';
 import { type SimulatedReplica, SimulatedReplicas, Tally } from '../verification/replica-worlds/simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,12 +1,12 @@
 // Rule 51, disk space. Segments have 32 KiB instead of 4 MiB, and all other sizes are scaled with them.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Replica } from '../../src/host/index.js';
 import { Backups } from '../../src/replica/backup/backups.js';
 import { DiskGuard } from '../../src/replica/capacity/disk-guard.js';
 import { DiskSpace } from '../../src/replica/capacity/disk-space.js';
+import { Replica } from '../../src/replica/index.js';
 import { ReplicaShell } from '../../src/replica/replica-shell.js';
 import { SnapshotSender } from '../../src/replica/snapshots/snapshot-sender.js';
-import { SegmentedLog } from '../../src/storage/segments/segmented-log.js';
+import { SegmentedLog } from '../../src/replica/storage/segmented-log.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import { SmallDisk } from '../storage/small-disk.js';
 import { documentedDiskBytes } from '../support/disk-formula.js';

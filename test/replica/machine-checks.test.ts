@@ -2,7 +2,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Replica } from '../../src/host/index.js';
+import { Replica } from '../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import { scratchDirectory } from '../storage/scratch.js';
 import { Ledger } from './persistent/ledger.js';

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { parseClusterName } from '../../src/base/names.js';
-import type { AppendRequest, ReplicaMessage } from '../../src/core/replication/messages.js';
 import { BundleLane } from '../../src/host/links/bundles.js';
 import { GroupDriver } from '../../src/host/local/group-driver.js';
+import type { AppendRequest, ReplicaMessage } from '../../src/replica/core/replication/messages.js';
 import { ReplicaChannel, type ReplicaChannelOptions } from '../../src/replica/peers/replica-channel.js';
+import { decodeReplicaMessage, encodeReplicaMessage } from '../../src/replica/wire/codec.js';
 import { SimulatedClock } from '../../src/testing/index.js';
-import { decodeReplicaMessage, encodeReplicaMessage } from '../../src/wire/replica/codec.js';
-import { A, B, C } from '../core/replication/one-replicator.js';
+import { A, B, C } from './core/replication/one-replicator.js';
 
 const REQUEST: AppendRequest = {
   kind: 'appendRequest',

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../src/base/names.js';
 import { ReplicaLog } from '../../src/replica/log/replica-log.js';
-import { readWholeSnapshot, writeSnapshot } from '../../src/storage/segments/snapshot-streams.js';
+import { readWholeSnapshot, writeSnapshot } from '../../src/replica/storage/snapshot-streams.js';
 import { SimulatedLogStorage, type SimulatedLogStorageOptions } from '../../src/testing/disk/simulated-log-storage.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 import { seededRng } from '../../src/testing/random.js';

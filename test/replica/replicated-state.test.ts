@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { jsonCodec } from '../../src/replica/machine/json-codec.js';
 import { type ProposalOutcome, ReplicatedState } from '../../src/replica/machine/replicated-state.js';
 import type { StateMachine } from '../../src/replica/state-machine.js';
-import { encodeCommandBatches } from '../../src/wire/replica/codec.js';
+import { encodeCommandBatches } from '../../src/replica/wire/codec.js';
 import { streamOf } from '../support/snapshot-files.js';
 
 /** Adds numbers up. Its snapshot is a generator, which does nothing before its first chunk is asked for. */

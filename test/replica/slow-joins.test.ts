@@ -1,6 +1,6 @@
 // Rule 28, snapshots: a join that makes progress needs one snapshot, however slow it is and whoever leads meanwhile.
 import { describe, expect, test, vi } from 'vitest';
-import { OutgoingSnapshots } from '../../src/core/raft/snapshots/outgoing-snapshots.js';
+import { OutgoingSnapshots } from '../../src/replica/core/raft/snapshots/outgoing-snapshots.js';
 import { ReplicaLog } from '../../src/replica/log/replica-log.js';
 import { ApplyQueue } from '../../src/replica/machine/apply-queue.js';
 import { DatabasePersistence } from '../../src/replica/machine/persistent/database-persistence.js';

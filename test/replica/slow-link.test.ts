@@ -1,7 +1,7 @@
 // Retransmission (rule 21, matching, and rule 28, snapshots) over a link with limited bandwidth, on a simulated clock.
 import { describe, expect, test } from 'vitest';
+import { decodeReplicaMessage } from '../../src/replica/wire/codec.js';
 import type { Clock } from '../../src/runtime/clock.js';
-import { decodeReplicaMessage } from '../../src/wire/replica/codec.js';
 import { ReplicaProcesses } from '../verification/replica-worlds/replica-processes.js';
 import { Tally } from '../verification/replica-worlds/simulated-replicas.js';
 

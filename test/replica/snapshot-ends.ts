@@ -1,5 +1,5 @@
-import { RAFT_PARTS } from '../../src/core/raft/raft-group.js';
-import { RaftSnapshots } from '../../src/core/raft/snapshots/raft-snapshots.js';
+import { RAFT_PARTS } from '../../src/replica/core/raft/raft-group.js';
+import { RaftSnapshots } from '../../src/replica/core/raft/snapshots/raft-snapshots.js';
 import { SnapshotPersistence } from '../../src/replica/machine/persistence.js';
 import { SnapshotAlarm } from '../../src/replica/snapshots/snapshot-alarm.js';
 import { SnapshotReceiver } from '../../src/replica/snapshots/snapshot-receiver.js';

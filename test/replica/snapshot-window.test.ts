@@ -1,9 +1,9 @@
 // Rule 28, snapshots: a real sender and receiver, with a link and a disk on a simulated clock.
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test, vi } from 'vitest';
-import { Electorate } from '../../src/core/membership/electorate.js';
-import { SnapshotBarriers } from '../../src/core/replication/snapshot-barriers.js';
-import { SnapshotInbox } from '../../src/core/replication/snapshot-inbox.js';
+import { Electorate } from '../../src/election/core/electorate.js';
+import { SnapshotBarriers } from '../../src/replica/core/replication/snapshot-barriers.js';
+import { SnapshotInbox } from '../../src/replica/core/replication/snapshot-inbox.js';
 import { ownLimits } from '../../src/replica/limits/limits.js';
 import { TransferPermits } from '../../src/replica/limits/transfer-permits.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';

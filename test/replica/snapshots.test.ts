@@ -3,20 +3,20 @@
 import { expect, test, vi } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
 import { parseClusterName } from '../../src/base/names.js';
-import { IncomingSnapshots } from '../../src/core/raft/snapshots/incoming-snapshots.js';
-import type { LogSnapshot } from '../../src/core/replication/log.js';
-import type { SnapshotPart, SnapshotProgress } from '../../src/core/replication/messages.js';
-import { ReplicationState } from '../../src/core/replication/replication-state.js';
+import { IncomingSnapshots } from '../../src/replica/core/raft/snapshots/incoming-snapshots.js';
+import type { LogSnapshot } from '../../src/replica/core/replication/log.js';
+import type { SnapshotPart, SnapshotProgress } from '../../src/replica/core/replication/messages.js';
+import { ReplicationState } from '../../src/replica/core/replication/replication-state.js';
 import { ownLimits } from '../../src/replica/limits/limits.js';
 import { ReplicaLog, readContent } from '../../src/replica/log/replica-log.js';
 import { SnapshotTaker } from '../../src/replica/snapshots/snapshots.js';
-import { snapshotStreamsOf, writeSnapshot } from '../../src/storage/segments/snapshot-streams.js';
+import { snapshotStreamsOf, writeSnapshot } from '../../src/replica/storage/snapshot-streams.js';
+import { encodeStateHeader } from '../../src/replica/wire/codec.js';
 import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
 import { SimulatedClock, seededRng } from '../../src/testing/index.js';
 import { entry, LogUser } from '../../src/testing/log-storage-suite/bench.js';
-import { encodeStateHeader } from '../../src/wire/replica/codec.js';
-import { A, B, EMPTY_LOG, replicatorOf } from '../core/replication/one-replicator.js';
 import { joinChunks } from '../support/snapshot-files.js';
+import { A, B, EMPTY_LOG, replicatorOf } from './core/replication/one-replicator.js';
 import { mutate } from './persistent/ledger.js';
 import { snapshotEnd, withPersistence } from './snapshot-ends.js';
 

@@ -1,8 +1,8 @@
 // Callbacks see the AsyncLocalStorage context in which they were given, whichever call, timer or message triggers them.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterAll, expect, test } from 'vitest';
-import { Replica, ReplicaHost } from '../../src/host/index.js';
 import { MemoryLog, Node } from '../../src/index.js';
+import { Replica, ReplicaHost } from '../../src/replica/index.js';
 import { ApplyQueue } from '../../src/replica/machine/apply-queue.js';
 import { MigrationGate } from '../../src/replica/machine/persistent/migration-gate.js';
 import { AsyncContext } from '../../src/runtime/async-context.js';
@@ -16,7 +16,7 @@ import {
 import { PoolSim } from '../pool/pool-sim.js';
 import { Cluster } from '../replica/members/cluster.js';
 import { mutate } from '../replica/persistent/ledger.js';
-import { every, MemoryStore } from './schedule/stage.js';
+import { every, MemoryStore } from '../schedule/stage.js';
 
 const tenant = new AsyncLocalStorage();
 afterAll(() => tenant.disable());

@@ -1,10 +1,10 @@
 // Whatever is a date follows the system's clock when that is corrected, although the process started before.
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { firstTermOf } from '../../src/node/options.js';
+import { firstTermOf } from '../../src/election/node/options.js';
 import { MemoryJournal } from '../../src/pool/index.js';
 import { LeaderDate } from '../../src/replica/requests/leader-date.js';
 import { systemClock } from '../../src/runtime/clock.js';
-import { joinAndLead } from '../pool/jetstream/members.js';
+import { joinAndLead } from '../pool/buckets/jetstream/members.js';
 import { PoolSim, VOTERS } from '../pool/pool-sim.js';
 import { Cluster } from '../replica/members/cluster.js';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';

@@ -5,7 +5,7 @@ import { CallCodec } from '../../src/host/calls/call-codec.js';
 import { MemoryLog, Node } from '../../src/index.js';
 import { lineWriter } from '../../src/runtime/logger.js';
 import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../src/testing/index.js';
-import { every, MemoryStore } from './schedule/stage.js';
+import { every, MemoryStore } from '../schedule/stage.js';
 
 const wrapped = () =>
   new Error('the backup failed', { cause: Object.assign(new Error('dump -pSECRET'), { code: 'EPIPE' }) });

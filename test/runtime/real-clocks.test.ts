@@ -1,7 +1,7 @@
 // A clock is real unless it says that it is simulated, whether or not it watches the event loop.
 import { describe, expect, test } from 'vitest';
-import { ReplicaHost } from '../../src/host/index.js';
 import { MemoryLog, Node } from '../../src/index.js';
+import { ReplicaHost } from '../../src/replica/index.js';
 import { type Clock, steplessClock, systemClock } from '../../src/runtime/clock.js';
 import { NodeClock } from '../../src/testing/clock/node-clock.js';
 import { ServiceClock } from '../../src/testing/engine/machine.js';

@@ -2,10 +2,10 @@
 import { on } from 'node:events';
 import * as prom from 'prom-client';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Replica, ReplicaHost, ReplicatedMap } from '../../src/host/index.js';
 import { GraftError, MemoryLog, Node } from '../../src/index.js';
 import { NodeMetrics } from '../../src/metrics/index.js';
 import { MemoryJournal, Pool, Voter } from '../../src/pool/index.js';
+import { Replica, ReplicaHost, ReplicatedMap } from '../../src/replica/index.js';
 import { SimulatedHostStorage } from '../../src/testing/disk/simulated-host-storage.js';
 import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
 import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../src/testing/index.js';

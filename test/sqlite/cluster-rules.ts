@@ -2,7 +2,7 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { restoreSnapshot } from '../../src/host/index.js';
+import { restoreSnapshot } from '../../src/replica/index.js';
 import { Database } from './example-copy.js';
 import { insert, NUMBERS, type Rule } from './machines.js';
 

@@ -1,7 +1,7 @@
 // What SqliteStateMachine promises when the code and the schema are of different releases.
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { Replica, ReplicaHost } from '../../src/host/index.js';
+import { Replica, ReplicaHost } from '../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import { Database } from './example-copy.js';
 import { migration, type Rule } from './machines.js';

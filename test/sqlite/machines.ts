@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { Replica } from '../../src/host/index.js';
+import { Replica } from '../../src/replica/index.js';
 import { jsonCodec } from '../../src/replica/machine/json-codec.js';
 import {
   encodeMigration,

@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, vi } from 'vitest';
-import { Replica, ReplicaHost, restoreSnapshot } from '../../src/host/index.js';
+import { Replica, ReplicaHost, restoreSnapshot } from '../../src/replica/index.js';
 import { managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.js';
 import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
 import { recordWarnings } from '../support/warnings.js';

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { ensureDrizzle } from '../../scripts/ensure-sqlite.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { Replica, ReplicaHost, restoreSnapshot } from '../../src/host/index.js';
+import { Replica, ReplicaHost, restoreSnapshot } from '../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver, simulateStateMachine } from '../../src/testing/index.js';
 import { createImage, editProgram, LIMIT } from '../deploy/kubernetes/pods.js';
 import { startStorePod, visit } from '../deploy/kubernetes/store.js';

@@ -13,9 +13,9 @@ import { pathToFileURL } from 'node:url';
 const [compiled, file, platform] = process.argv.slice(2);
 if (platform !== undefined) Object.defineProperty(process, 'platform', { value: platform });
 const load = (path) => import(pathToFileURL(join(compiled, path)).href);
-const { FileLog } = await load('storage/vote-file/file-log.js');
+const { FileLog } = await load('election/storage/file-log.js');
 const { nodeFileSystem } = await load('storage/files/node-file-system.js');
-const { encodeLog } = await load('storage/vote-file/format.js');
+const { encodeLog } = await load('election/storage/format.js');
 
 let stopAt;
 const real = nodeFileSystem(process.platform);

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
 import type { GraftErrorCode } from '../../src/base/errors.js';
-import type { DurableState } from '../../src/storage/vote-file/term-log.js';
+import type { DurableState } from '../../src/election/storage/term-log.js';
 import { compiledSourceDir } from '../support/compiled.js';
 
 const program = fileURLToPath(new URL('log-process.mjs', import.meta.url));
@@ -56,7 +56,7 @@ export class LogProcess extends Subprocess {
 
   /** As a user whom file permissions bind, which root is not: `nobody`, if we are root. `library` is a copy it may read. */
   static async startUnprivileged(file: string, library: string): Promise<LogProcess> {
-    for (const folder of ['base', 'storage/files', 'storage/lock', 'storage/vote-file']) {
+    for (const folder of ['base', 'storage/files', 'storage/lock', 'election/storage']) {
       await cp(join(await compiledSourceDir(), folder), join(library, 'src', folder), { recursive: true });
     }
     await writeFile(join(library, 'package.json'), JSON.stringify({ type: 'module' }));

@@ -4,7 +4,7 @@ let folder: string | undefined;
 
 /**
  * The directory of `src/` as JavaScript, for child processes: Node 20 runs no TypeScript, and no build is there to
- * rely on. Import from it by path, `${dir}/storage/vote-file/file-log.js`. Compiled once per content.
+ * rely on. Import from it by path, `${dir}/election/storage/file-log.js`. Compiled once per content.
  */
 export async function compiledSourceDir(): Promise<string> {
   folder ??= compiledLibrary().folder;

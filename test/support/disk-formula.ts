@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { DEFAULT_SEGMENT_BYTES } from '../../src/storage/segments/directory-log-storage.js';
+import { DEFAULT_SEGMENT_BYTES } from '../../src/replica/storage/directory-log-storage.js';
 
 const MIB = 1_048_576;
 

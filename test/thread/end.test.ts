@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { BroadcastChannel } from 'node:worker_threads';
 import { describe, expect, test, vi } from 'vitest';
 import type { Leadership } from '../../src/index.js';
-import { every, MemoryStore } from '../runtime/schedule/stage.js';
+import { every, MemoryStore } from '../schedule/stage.js';
 import { compiledSourceDir } from '../support/compiled.js';
 import { blockThisThread, drivers, LIMIT, Threads, Told, untilLeads } from './threads.js';
 

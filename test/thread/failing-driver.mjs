@@ -3,7 +3,7 @@ import { BroadcastChannel } from 'node:worker_threads';
 import { lone } from './drivers.mjs';
 
 export default async function failing({ how, name, library }) {
-  const { Elector } = await import(`${library}/core/election/elector.js`);
+  const { Elector } = await import(`${library}/election/core/elector.js`);
   const { GraftError } = await import(`${library}/base/errors.js`);
   let channel;
   return {

@@ -1,7 +1,7 @@
 // An option that belongs to this thread cannot go into a worker. It is refused before a worker starts.
 import { describe, expect, test } from 'vitest';
+import { MemoryLog } from '../../src/election/storage/term-log.js';
 import { systemClock } from '../../src/runtime/clock.js';
-import { MemoryLog } from '../../src/storage/vote-file/term-log.js';
 import { MemoryNetwork } from '../../src/testing/network/memory-network.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
 import { parseThreadedOptions, type ThreadedNodeOptions } from '../../src/thread/user/options.js';

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ClusterClient } from '../../src/client/index.js';
-import { ReplicatedMap } from '../../src/host/index.js';
+import { ReplicatedMap } from '../../src/replica/index.js';
 import {
   type DriverCapabilities,
   describeRpcDriver,

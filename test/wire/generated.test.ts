@@ -8,15 +8,15 @@ import { afterAll, expect, test } from 'vitest';
 import { compiledSourceDir } from '../support/compiled.js';
 
 const project = fileURLToPath(new URL('../../', import.meta.url));
-const codec = join(await compiledSourceDir(), 'wire/election/codec.js');
+const codec = join(await compiledSourceDir(), 'election/wire/codec.js');
 const scratch = mkdtempSync(join(tmpdir(), 'graft-generated-'));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 const GENERATED = [
-  'wire/election/graft.pb.ts',
-  'wire/host/host.pb.ts',
-  'wire/pool/pool.pb.ts',
-  'wire/replica/replica.pb.ts',
+  'election/wire/graft.pb.ts',
+  'host/wire/host.pb.ts',
+  'pool/wire/pool.pb.ts',
+  'replica/wire/replica.pb.ts',
 ];
 
 test.each(GENERATED)('%s is what `npm run generate` writes now', (file) => {

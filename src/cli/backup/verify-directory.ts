@@ -4,7 +4,7 @@ import { describe } from '../../base/names.js';
 import { printable } from '../../base/printable.js';
 import { BackupDirectory, type HostBackup, MANIFEST } from '../../host/backup/backup-directory.js';
 import { FILES_AT_ONCE } from '../../host/backup/group-backups.js';
-import type { BackupProgress } from '../../host/index.js';
+import type { BackupProgress } from '../../replica/index.js';
 import { forEachAtOnce } from '../../runtime/concurrency.js';
 import type { CommandCall } from '../command.js';
 import { EXIT } from '../exit.js';

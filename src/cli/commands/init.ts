@@ -1,10 +1,10 @@
 import { readdir } from 'node:fs/promises';
 import { GraftError } from '../../base/errors.js';
+import { readJournal } from '../../pool/storage/directory-journal.js';
 import { logFailure, unlessMissing } from '../../storage/files/file-system.js';
 import { FoundingMarkFile } from '../../storage/files/founding-mark.js';
 import { makeDirectory } from '../../storage/files/node-file-system.js';
 import { giveAwayDirectory, isDataFile } from '../../storage/files/ownership.js';
-import { readJournal } from '../../storage/journal/directory-journal.js';
 import type { Command } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { inspectDirectory } from './stored-logs.js';

@@ -1,9 +1,9 @@
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
-import { LOCKED_NAME, type LogInspection } from '../../storage/segments/directory-log-storage.js';
-import type { HostInspection } from '../../storage/shared/inspect.js';
-import { decodeLog } from '../../storage/vote-file/format.js';
+import { decodeLog } from '../../election/storage/format.js';
+import type { HostInspection } from '../../host/storage/inspect.js';
+import { LOCKED_NAME, type LogInspection } from '../../replica/storage/directory-log-storage.js';
 import type { Command } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { table } from '../output/terminal.js';

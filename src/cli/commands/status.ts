@@ -1,9 +1,9 @@
 import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
 import { clusterVerdict } from '../../client/cluster-verdict.js';
-import { parseGivenElection } from '../../core/pool/shard-names.js';
 import { VoterClient } from '../../pool/client/pool-client.js';
 import { backendVerdict, electionVerdict, listedTroubles, poolVerdict } from '../../pool/client/pool-verdict.js';
 import { missingOf, poolTroublesOf } from '../../pool/client/voter-health.js';
+import { parseGivenElection } from '../../pool/core/shard-names.js';
 import type { Command } from '../command.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
 import {

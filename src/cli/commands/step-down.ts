@@ -1,12 +1,12 @@
 import { GraftError } from '../../base/errors.js';
 import { parseNodeId } from '../../base/names.js';
 import { STEP_DOWN_LIMIT_MS } from '../../client/cluster-client.js';
-import { type PoolName, parsePoolName } from '../../core/pool/ids.js';
-import { MAX_UNFINISHED } from '../../core/pool/profile.js';
-import { parseGivenElection, storedElections } from '../../core/pool/shard-names.js';
 import { queryByGivenName } from '../../pool/client/given-names.js';
 import type { PoolClient, QueryOptions } from '../../pool/client/pool-client.js';
 import type { ElectionOverview } from '../../pool/client/pool-overview.js';
+import { type PoolName, parsePoolName } from '../../pool/core/ids.js';
+import { MAX_UNFINISHED } from '../../pool/core/profile.js';
+import { parseGivenElection, storedElections } from '../../pool/core/shard-names.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';
 import { EXIT } from '../exit.js';

@@ -2,10 +2,10 @@
 import { readlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
+import { type HostInspection, inspectHostLog } from '../../host/storage/inspect.js';
+import { inspectLog, LOCKED_NAME, type LogInspection } from '../../replica/storage/directory-log-storage.js';
 import { nodeFileSystem } from '../../storage/files/node-file-system.js';
 import { describeSelf, lifeOf, parseOwner } from '../../storage/lock/lock-owner.js';
-import { inspectLog, LOCKED_NAME, type LogInspection } from '../../storage/segments/directory-log-storage.js';
-import { type HostInspection, inspectHostLog } from '../../storage/shared/inspect.js';
 
 const MAX_READ_ATTEMPTS = 10;
 

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { describe, isClusterName, parseClusterName } from '../../base/names.js';
 import { ClusterClient } from '../../client/cluster-client.js';
-import { parsePoolName } from '../../core/pool/ids.js';
 import { triggerInPool } from '../../pool/client/trigger-schedule.js';
+import { parsePoolName } from '../../pool/core/ids.js';
 import { systemClock } from '../../runtime/clock.js';
-import { TRIGGER_TIMEOUT_MS, type TriggerCall, unconfirmedTrigger } from '../../runtime/schedule/remote-trigger.js';
+import { TRIGGER_TIMEOUT_MS, type TriggerCall, unconfirmedTrigger } from '../../schedule/remote-trigger.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT, UsageError } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';

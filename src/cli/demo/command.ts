@@ -1,7 +1,7 @@
-import { Node } from '../../node/node.js';
+import { Node } from '../../election/node/node.js';
+import { MemoryLog } from '../../election/storage/term-log.js';
 import { MemoryJournal, Pool, Voter } from '../../pool/index.js';
 import { pause } from '../../runtime/timeouts.js';
-import { MemoryLog } from '../../storage/vote-file/term-log.js';
 import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit.js';
 import type { Terminal } from '../output/terminal.js';

@@ -1,14 +1,18 @@
 import { MAX_TIMER_MS } from '../../base/instants.js';
-import { type ElectionName, parsePoolName } from '../../core/pool/ids.js';
+import { JetstreamBucketDriver } from '../../pool/buckets/jetstream/jetstream-bucket-driver.js';
+import { POSTGRES_BUCKET, PostgresBucketDriver } from '../../pool/buckets/postgres/postgres-bucket-driver.js';
+import {
+  DEFAULT_SCHEMA,
+  parsePostgresSchema,
+  parsePostgresSource,
+} from '../../pool/buckets/postgres/postgres-options.js';
 import { queryByGivenName } from '../../pool/client/given-names.js';
 import { BucketClient, type PoolClient, VoterClient } from '../../pool/client/pool-client.js';
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
+import { type ElectionName, parsePoolName } from '../../pool/core/ids.js';
 import type { PoolName } from '../../pool/index.js';
 import { DEFAULT_BUCKET, DEFAULT_PROMISE_MS } from '../../pool/member/options.js';
 import { NatsRpcDriver } from '../../transport/nats/index.js';
-import { JetstreamBucketDriver } from '../../transport/nats/jetstream/jetstream-bucket-driver.js';
-import { POSTGRES_BUCKET, PostgresBucketDriver } from '../../transport/postgres/postgres-bucket-driver.js';
-import { DEFAULT_SCHEMA, parsePostgresSchema, parsePostgresSource } from '../../transport/postgres/postgres-options.js';
 import type { CommandCall } from '../command.js';
 import { durationText } from '../text/time-text.js';
 import type { Flags, FlagValues } from './flags.js';

@@ -1,12 +1,12 @@
 import { stat } from 'node:fs/promises';
 import { MAX_TIMER_MS } from '../../base/instants.js';
+import type { RpcDriver } from '../../election/rpc-driver.js';
 import { Attempt } from '../../runtime/timeouts.js';
 import { readCredentialFile } from '../../transport/credential-files.js';
 import type { NatsServerInfoLike } from '../../transport/nats/connection-like.js';
 import { NatsLink, NatsRpcDriver } from '../../transport/nats/index.js';
 import { parseServers } from '../../transport/nats/own-connection/server-address.js';
 import { isLoopback } from '../../transport/peers/addresses.js';
-import type { RpcDriver } from '../../transport/rpc-driver.js';
 import type { CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
 import type { FlagValues } from '../flags/flags.js';

@@ -1,7 +1,7 @@
-import { MAX_FIRST_TERM } from '../../core/election/options.js';
+import { MAX_FIRST_TERM } from '../../election/core/options.js';
+import { ElectorShell } from '../../election/node/elector-shell.js';
+import { Node } from '../../election/node/node.js';
 import { NodeMetrics, type Watched } from '../../metrics/index.js';
-import { ElectorShell } from '../../node/elector-shell.js';
-import { Node } from '../../node/node.js';
 import type { Command, CommandCall } from '../command.js';
 import { UsageError } from '../exit.js';
 import { transportFlags } from '../flags/cluster-flags.js';

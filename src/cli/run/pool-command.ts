@@ -1,6 +1,6 @@
-import { parseElectionName } from '../../core/pool/ids.js';
-import { MAX_SHARDS } from '../../core/pool/shards.js';
 import { PoolMetrics } from '../../metrics/index.js';
+import { parseElectionName } from '../../pool/core/ids.js';
+import { MAX_SHARDS } from '../../pool/core/shards.js';
 import { Pool } from '../../pool/index.js';
 import { DEFAULT_PROMISE_MS, defaultMemberName, type KeeperOptions } from '../../pool/member/options.js';
 import type { Command, CommandCall } from '../command.js';

@@ -1,4 +1,4 @@
-import { FINISH_MS, type ScheduledJob } from '../../runtime/schedule/options.js';
+import { FINISH_MS, type ScheduledJob } from '../../schedule/options.js';
 import type { CommandCall } from '../command.js';
 import { EXIT, endAtOnce, failureText } from '../exit.js';
 import type { ProgramCall } from './find-program.js';

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { fullCauseText } from '../../base/errors.js';
-import { type CronLike, DEFAULT_TIMEZONE, parseCron, timetableOf } from '../../runtime/schedule/cron.js';
+import { type CronLike, DEFAULT_TIMEZONE, parseCron, timetableOf } from '../../schedule/cron.js';
 import {
   DEFAULT_CATCH_UP_MS,
   DEFAULT_MAX_ATTEMPTS,
@@ -10,7 +10,7 @@ import {
   parseScheduleCall,
   SCHEDULE_STORE,
   type ScheduleStore,
-} from '../../runtime/schedule/options.js';
+} from '../../schedule/options.js';
 import { UsageError } from '../exit.js';
 import type { Flags, FlagValues } from '../flags/flags.js';
 

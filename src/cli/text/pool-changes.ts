@@ -1,7 +1,7 @@
-import { compareNames } from '../../core/pool/shards.js';
 import type { ElectionOverview, PoolOverview } from '../../pool/client/pool-overview.js';
 import { listedTroubles, poolVerdict, workProblemsOf } from '../../pool/client/pool-verdict.js';
 import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.js';
+import { compareNames } from '../../pool/core/shards.js';
 import { spreadText, workErrorText } from './pool-text.js';
 
 /** More changes than this in one shard group and one poll are summarised. */

@@ -1,6 +1,5 @@
 import { shortLine } from '../../base/printable.js';
 import { verdictMessages } from '../../base/verdict.js';
-import { MAX_METADATA_LENGTH } from '../../core/pool/profile.js';
 import type { ElectionProblem } from '../../pool/client/election-problems.js';
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
 import {
@@ -11,6 +10,7 @@ import {
   workProblemsOf,
 } from '../../pool/client/pool-verdict.js';
 import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.js';
+import { MAX_METADATA_LENGTH } from '../../pool/core/profile.js';
 import { fitLines, fitTable } from '../output/fit.js';
 import type { Terminal } from '../output/terminal.js';
 import { scheduleLines } from './schedule-text.js';

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/names.js';
-import type { Recovery } from '../../host/index.js';
+import type { Recovery } from '../../replica/index.js';
 import { quoted } from '../../storage/files/denied-access.js';
 
 /**

@@ -1,5 +1,5 @@
-import type { RunStatus, ScheduleStatus } from '../../base/schedule.js';
-import { scheduleFinding } from '../../base/verdict.js';
+import type { RunStatus, ScheduleStatus } from '../../schedule/core/schedule.js';
+import { scheduleFinding } from '../../schedule/core/schedule-finding.js';
 import type { ScheduleView, StateView } from '../dashboard/page-protocol.js';
 import { type Terminal, table } from '../output/terminal.js';
 import { elapsed } from './time-text.js';

@@ -1,6 +1,6 @@
 import type { GraftError } from '../../base/errors.js';
-import { DEFAULT_VOTER_OPTIONS } from '../../core/pool/options.js';
 import { PoolMetrics } from '../../metrics/index.js';
+import { DEFAULT_VOTER_OPTIONS } from '../../pool/core/options.js';
 import { Voter } from '../../pool/index.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { Command } from '../command.js';

@@ -16,9 +16,9 @@ import {
 } from '../../base/json.js';
 import { describe, isNodeId, type NodeId } from '../../base/names.js';
 import { invalidOption } from '../../base/options.js';
-import { MAX_MEMBERS } from '../../core/membership/roster.js';
 import { type BackupSummary, inspectBackup } from '../../replica/backup/backup-reader.js';
 import { hashOf } from '../../replica/backup/recovering-log.js';
+import { MAX_MEMBERS } from '../../replica/core/membership/roster.js';
 import { errnoOf, logFailure, unlessMissing } from '../../storage/files/file-system.js';
 import { makeDirectory, syncDirectory } from '../../storage/files/node-file-system.js';
 import { isGroupName } from '../options.js';

@@ -1,14 +1,14 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { barrierNameOf } from '../../core/host/awaited-groups.js';
-import type { Listing } from '../../core/host/catalogue-records.js';
-import { capacityRefusal } from '../../core/host/restore-refusals.js';
 import type { BackupSummary } from '../../replica/backup/backup-reader.js';
 import { drawStorageId } from '../../replica/log/replica-log.js';
 import { forEachAtOnce } from '../../runtime/concurrency.js';
 import { untilAborted } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import { MAX_SLOTS } from '../capacity/pace.js';
+import { barrierNameOf } from '../core/awaited-groups.js';
+import type { Listing } from '../core/catalogue-records.js';
+import { capacityRefusal } from '../core/restore-refusals.js';
 import { assertOpen, confirmReachability, type HostParts, lastingRefusal, settlingMs } from '../host-parts.js';
 import type { GroupCalls } from '../operations/group-calls.js';
 import type { RestoreAllOptions } from '../options.js';

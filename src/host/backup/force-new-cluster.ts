@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import { GraftError } from '../../base/errors.js';
 import { describe, parseClusterName, parseNodeId } from '../../base/names.js';
 import { checkOptions, oneOf } from '../../base/options.js';
-import { nameSome } from '../../core/host/catalogue-records.js';
 import { RecoveringLog, type Recovery } from '../../replica/backup/recovering-log.js';
 import { FORCE_OPTIONS, type ForceNewClusterOptions } from '../../replica/backup/recovery.js';
+import { inspectLog, LOCKED_NAME } from '../../replica/storage/directory-log-storage.js';
+import type { LogOwner } from '../../replica/storage/log-storage.js';
 import { openFailure } from '../../storage/files/denied-access.js';
 import { nodeFileSystem } from '../../storage/files/node-file-system.js';
 import { FileLock } from '../../storage/lock/lock.js';
-import { inspectLog, LOCKED_NAME } from '../../storage/segments/directory-log-storage.js';
-import type { LogOwner } from '../../storage/segments/log-storage.js';
-import { DirectoryHostStorage, readHostOwner } from '../../storage/shared/directory-host-storage.js';
+import { nameSome } from '../core/catalogue-records.js';
+import { DirectoryHostStorage, readHostOwner } from '../storage/directory-host-storage.js';
 import { type HostRecoveryOptions, type RecoveryGap, type RecoveryGaps, recoverHost } from './host-recovery.js';
 
 /**

@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import { nameSome } from '../../core/host/catalogue-state.js';
-import { obstacleOf } from '../../core/host/refusals.js';
+import { nameSome } from '../core/catalogue-state.js';
+import { obstacleOf } from '../core/refusals.js';
 import { assertOpen, type HostParts } from '../host-parts.js';
 
 const MAX_FOREIGN_COPIES = 15;

@@ -1,26 +1,21 @@
 import { causeText, GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import { describe } from '../../base/names.js';
-import {
-  type CatalogueResult,
-  MAX_LISTED_GROUPS,
-  type Placement,
-  type Restored,
-} from '../../core/host/catalogue-records.js';
-import { restoreOvertaken } from '../../core/host/catalogue-state.js';
-import { placementRefusal, restoreRefusal, upgradeRefusal } from '../../core/host/refusals.js';
-import { unconfirmedStopRefusal } from '../../core/host/restore-refusals.js';
-import { choiceOf, targetVoters, votersAmong } from '../../core/host/target.js';
 import { type OpenBackup, openBackup } from '../../replica/backup/backup-reader.js';
 import { restoreBackup, restoreSnapshot } from '../../replica/backup/recovery.js';
 import type { Clock } from '../../runtime/clock.js';
 import { calendarMs } from '../../runtime/clock.js';
 import { Permits } from '../../runtime/concurrency.js';
 import { warn } from '../../runtime/warnings.js';
-import type { SharedLog } from '../../storage/shared/host-storage.js';
 import { type HostTask, RANK, type RationedQueue } from '../capacity/rationed-queue.js';
+import { type CatalogueResult, MAX_LISTED_GROUPS, type Placement, type Restored } from '../core/catalogue-records.js';
+import { restoreOvertaken } from '../core/catalogue-state.js';
+import { placementRefusal, restoreRefusal, upgradeRefusal } from '../core/refusals.js';
+import { unconfirmedStopRefusal } from '../core/restore-refusals.js';
+import { choiceOf, targetVoters, votersAmong } from '../core/target.js';
 import { assertOpen, lastingRefusal, settlingMs } from '../host-parts.js';
 import { parseGroupName, parsePlacement, type RestoreAllOptions, type RestoreGroupOptions } from '../options.js';
+import type { SharedLog } from '../storage/host-storage.js';
 import type { HostRestore } from './backup-directory.js';
 import { ClusterRestore, type ClusterRestoreHost } from './cluster-restore.js';
 

@@ -1,25 +1,25 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, type GroupNumber } from '../../base/names.js';
 import { diagnosisOf } from '../../base/remedies.js';
-import type { CatalogueCommand, Listing } from '../../core/host/catalogue-records.js';
-import { isPinnedToOthers } from '../../core/host/catalogue-state.js';
-import { type CopyFinding, type RecoveryOutcome, SurvivingCopy } from '../../core/host/surviving-copies.js';
-import { isRecoveryEntry } from '../../core/membership/roster.js';
-import type { LogEntry, LogIndex } from '../../core/replication/log.js';
 import { RecoveringLog, type Recovery, type RecoveryTarget } from '../../replica/backup/recovering-log.js';
+import { isRecoveryEntry } from '../../replica/core/membership/roster.js';
+import type { LogEntry, LogIndex } from '../../replica/core/replication/log.js';
 import { drawStorageId, READ_BYTES } from '../../replica/log/replica-log.js';
 import { jsonCodec } from '../../replica/machine/json-codec.js';
 import { ReplicatedState } from '../../replica/machine/replicated-state.js';
 import { decodeState } from '../../replica/machine/state-stream.js';
+import type { LogOwner } from '../../replica/storage/log-storage.js';
+import { isCorruption } from '../../replica/storage/read-segments.js';
+import { snapshotStreamsOf, withSnapshot } from '../../replica/storage/snapshot-streams.js';
+import { encodeCommandBatches } from '../../replica/wire/codec.js';
 import { type Clock, systemClock } from '../../runtime/clock.js';
 import { forEachAtOnce } from '../../runtime/concurrency.js';
 import { warn } from '../../runtime/warnings.js';
-import type { LogOwner } from '../../storage/segments/log-storage.js';
-import { isCorruption } from '../../storage/segments/read-segments.js';
-import { snapshotStreamsOf, withSnapshot } from '../../storage/segments/snapshot-streams.js';
-import type { HostStorage } from '../../storage/shared/host-storage.js';
-import { encodeCommandBatches } from '../../wire/replica/codec.js';
 import { CatalogueMachine } from '../catalogue/catalogue-machine.js';
+import type { CatalogueCommand, Listing } from '../core/catalogue-records.js';
+import { isPinnedToOthers } from '../core/catalogue-state.js';
+import { type CopyFinding, type RecoveryOutcome, SurvivingCopy } from '../core/surviving-copies.js';
+import type { HostStorage } from '../storage/host-storage.js';
 
 /** The copies that are recovered together share a sync. */
 const COPIES_AT_ONCE = 128;

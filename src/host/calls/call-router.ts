@@ -1,12 +1,12 @@
 import { BackOff } from '../../base/backoff.js';
 import { GraftError } from '../../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import { preferenceOrder } from '../../base/preference-order.js';
-import type { Listing } from '../../core/host/catalogue-records.js';
-import { unknownGroup } from '../../core/host/catalogue-state.js';
-import { isDown } from '../../core/host/condition.js';
-import { targetVoters, votersAmong } from '../../core/host/target.js';
 import { onAbort, type Waiting, within } from '../../runtime/timeouts.js';
+import type { Listing } from '../core/catalogue-records.js';
+import { unknownGroup } from '../core/catalogue-state.js';
+import { isDown } from '../core/condition.js';
+import { preferenceOrder } from '../core/preference-order.js';
+import { targetVoters, votersAmong } from '../core/target.js';
 import { admissionWaitMs, optionalWaitMs, settlingMs } from '../host-parts.js';
 import type { RequestOutcome } from '../links/request-sessions.js';
 import type { GroupCalls } from '../operations/group-calls.js';

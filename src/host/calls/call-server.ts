@@ -1,6 +1,6 @@
 import { causeText, GraftError, omittedCauseText } from '../../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import type { MemberStep } from '../../core/membership/membership-view.js';
+import type { MemberStep } from '../../replica/core/membership/membership-view.js';
 import type { ReplicaControl } from '../../replica/replica-control.js';
 import { bindContext } from '../../runtime/async-context.js';
 import { RANK } from '../capacity/rationed-queue.js';

@@ -1,22 +1,22 @@
 import { GraftError } from '../../base/errors.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
-import type { CopySize } from '../../core/replication/cleaning.js';
+import { type MeasuringGuard, REMEASURE } from '../../replica/capacity/disk-guard.js';
+import { DiskShare, type SharedDisk } from '../../replica/capacity/disk-share.js';
+import { DiskSpace, type DiskSpaceDeps, type ReplicaSpace, RUNBOOK } from '../../replica/capacity/disk-space.js';
+import type { CopySize } from '../../replica/core/replication/cleaning.js';
 import {
   quorumShortage,
   SHORTAGE,
   type SharedDiskBudget,
   type SharedDiskReading,
   sharedBudgetOf,
-} from '../../core/replication/disk-budget.js';
-import { type MeasuringGuard, REMEASURE } from '../../replica/capacity/disk-guard.js';
-import { DiskShare, type SharedDisk } from '../../replica/capacity/disk-share.js';
-import { DiskSpace, type DiskSpaceDeps, type ReplicaSpace, RUNBOOK } from '../../replica/capacity/disk-space.js';
+} from '../../replica/core/replication/disk-budget.js';
 import type { Clock } from '../../runtime/clock.js';
 import { Permits } from '../../runtime/concurrency.js';
 import { within } from '../../runtime/timeouts.js';
-import type { SharedLog } from '../../storage/shared/host-storage.js';
-import type { SharedVolume } from '../../storage/shared/shared-volume.js';
 import { BATCH_BLOCK_BYTES } from '../../storage/wal/batch-file.js';
+import type { SharedLog } from '../storage/host-storage.js';
+import type { SharedVolume } from '../storage/shared-volume.js';
 import { DiskStalls } from './disk-stalls.js';
 
 export interface HostDiskDeps {

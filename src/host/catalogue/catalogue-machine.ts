@@ -1,13 +1,13 @@
 import { crc32 } from 'node:zlib';
+import type { StateMachine } from '../../replica/state-machine.js';
 import {
   CATALOGUE_VERSION,
   type CatalogueCommand,
   type CatalogueEntry,
   type CatalogueResult,
   type Listing,
-} from '../../core/host/catalogue-records.js';
-import { CatalogueState } from '../../core/host/catalogue-state.js';
-import type { StateMachine } from '../../replica/state-machine.js';
+} from '../core/catalogue-records.js';
+import { CatalogueState } from '../core/catalogue-state.js';
 
 const LISTINGS_PER_CHUNK = 256;
 

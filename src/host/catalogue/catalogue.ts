@@ -1,17 +1,18 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, type NodeId } from '../../base/names.js';
-import { isBarrierName } from '../../core/host/awaited-groups.js';
-import type { CatalogueCommand, CatalogueResult } from '../../core/host/catalogue-records.js';
-import { type Placed, type Target, targetOf } from '../../core/host/target.js';
-import { RESERVED } from '../../core/membership/roster.js';
-import type { ReplicaSeat, RosterMember, SeatList } from '../../core/membership/seats.js';
-import { CLOSE_TIMEOUT_MS } from '../../node/shell.js';
+import type { ReplicaSeat, RosterMember } from '../../election/core/seats.js';
+import { CLOSE_TIMEOUT_MS } from '../../election/node/shell.js';
+import { RESERVED } from '../../replica/core/membership/roster.js';
+import type { SeatList } from '../../replica/core/membership/seats.js';
 import type { ReplicaEnvironment } from '../../replica/environment.js';
 import type { ReplicaSettings } from '../../replica/options.js';
 import { Replica } from '../../replica/replica.js';
 import type { ReplicaControl } from '../../replica/replica-control.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
 import { type Waiting, within } from '../../runtime/timeouts.js';
+import { isBarrierName } from '../core/awaited-groups.js';
+import type { CatalogueCommand, CatalogueResult } from '../core/catalogue-records.js';
+import { type Placed, type Target, targetOf } from '../core/target.js';
 import type { CatalogueMachine } from './catalogue-machine.js';
 
 export type CatalogueSettings = ReplicaSettings<CatalogueCommand, CatalogueResult>;

@@ -1,12 +1,12 @@
 import type { HostVitals } from '../../base/host-vitals.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
-import type { Beats } from '../../core/covers/beats.js';
-import { CATALOGUE_VERSION } from '../../core/host/catalogue-records.js';
-import type { CatalogueState } from '../../core/host/catalogue-state.js';
-import { isDown } from '../../core/host/condition.js';
-import type { HostFacts } from '../../core/host/host-io.js';
-import type { MembershipView } from '../../core/membership/membership-view.js';
+import type { MembershipView } from '../../replica/core/membership/membership-view.js';
 import type { Clock } from '../../runtime/clock.js';
+import { CATALOGUE_VERSION } from '../core/catalogue-records.js';
+import type { CatalogueState } from '../core/catalogue-state.js';
+import { isDown } from '../core/condition.js';
+import type { Beats } from '../core/covers/beats.js';
+import type { HostFacts } from '../core/host-io.js';
 import type { Catalogue } from './catalogue.js';
 
 export interface FactSources extends Pick<HostFacts, 'id' | 'log' | 'viewOf' | 'hasRoom' | 'vitalsOf' | 'grantsEndMs'> {

@@ -1,9 +1,9 @@
 import type { NodeId } from '../../base/names.js';
 import type { GroupsStatus, HostProblem } from '../../base/states.js';
-import { type Listing, MAX_LISTED_GROUPS } from '../../core/host/catalogue-records.js';
-import { conditionOf, isDown, isStuck } from '../../core/host/condition.js';
-import type { HostFacts } from '../../core/host/host-io.js';
-import { type Target, targetOf, targetVoters } from '../../core/host/target.js';
+import { type Listing, MAX_LISTED_GROUPS } from '../core/catalogue-records.js';
+import { conditionOf, isDown, isStuck } from '../core/condition.js';
+import type { HostFacts } from '../core/host-io.js';
+import { type Target, targetOf, targetVoters } from '../core/target.js';
 
 type Counts = Pick<GroupsStatus, 'moving' | 'underReplicated' | 'maxListed' | 'hosts'>;
 

@@ -1,12 +1,12 @@
 import type { GraftError } from '../../base/errors.js';
-import { awaitsFounding } from '../../core/host/copy-rules.js';
-import { HostCore } from '../../core/host/host-core.js';
-import type { HostCoreOptions, HostEffect, HostFacts, HostInput, HostRequest } from '../../core/host/host-io.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
 import { deferred } from '../../runtime/deferred.js';
 import { StepLoop } from '../../runtime/step-loop.js';
 import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { RANK, RationedQueue } from '../capacity/rationed-queue.js';
+import { awaitsFounding } from '../core/copy-rules.js';
+import { HostCore } from '../core/host-core.js';
+import type { HostCoreOptions, HostEffect, HostFacts, HostInput, HostRequest } from '../core/host-io.js';
 
 export type CopyEffect = Exclude<HostEffect, { readonly kind: 'request' | 'cancelRequest' }>;
 

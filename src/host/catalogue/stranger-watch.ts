@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
-import type { Beats } from '../../core/covers/beats.js';
 import type { Clock } from '../../runtime/clock.js';
+import type { Beats } from '../core/covers/beats.js';
 import type { Catalogue } from './catalogue.js';
 
 /** A member is reported after this many of the longest election timeouts. */

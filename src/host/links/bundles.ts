@@ -11,7 +11,7 @@ import {
   encodeBundle,
   FRAME_OVERHEAD_BYTES,
   type GroupFrame,
-} from '../../wire/host/codec.js';
+} from '../wire/codec.js';
 
 /** `beats` carries beats and elections, which must not wait behind the entries and snapshots on `groups`. */
 export type LaneName = 'beats' | 'groups';

@@ -1,8 +1,8 @@
 import type { NodeId } from '../../base/names.js';
 import type { Clock } from '../../runtime/clock.js';
-import type { GroupFrame } from '../../wire/host/codec.js';
 import type { HostPace } from '../capacity/pace.js';
 import { TimeSlice } from '../capacity/time-slice.js';
+import type { GroupFrame } from '../wire/codec.js';
 
 interface QueuedFrame extends GroupFrame {
   readonly from: NodeId;

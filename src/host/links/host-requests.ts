@@ -4,6 +4,7 @@ import type { NodeId } from '../../base/names.js';
 import { LinkWindow } from '../../replica/limits/link-window.js';
 import type { Clock } from '../../runtime/clock.js';
 import { onAbort, type Waiting } from '../../runtime/timeouts.js';
+import type { HostPace } from '../capacity/pace.js';
 import {
   decodeSessionMessage,
   EMPTY_SESSION_MESSAGE,
@@ -13,8 +14,7 @@ import {
   SESSION_SLOTS,
   type SessionAnswer,
   type SessionMessage,
-} from '../../wire/host/codec.js';
-import type { HostPace } from '../capacity/pace.js';
+} from '../wire/codec.js';
 import type { BundleLane } from './bundles.js';
 import { RequestAdmission } from './request-admission.js';
 import { type RequestOutcome, RequestSessions, type SessionRequest } from './request-sessions.js';

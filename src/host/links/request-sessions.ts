@@ -1,8 +1,8 @@
 import type { Incarnation } from '../../base/messages.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
-import { MAX_MEMBERS } from '../../core/membership/roster.js';
+import { MAX_MEMBERS } from '../../replica/core/membership/roster.js';
 import type { Clock } from '../../runtime/clock.js';
-import { EMPTY_SESSION_MESSAGE, SESSION_OVERHEAD_BYTES, type SessionMessage } from '../../wire/host/codec.js';
+import { EMPTY_SESSION_MESSAGE, SESSION_OVERHEAD_BYTES, type SessionMessage } from '../wire/codec.js';
 import type { OutboxMessage, SessionOutbox } from './session-outbox.js';
 
 /** What one host asks of another. */

@@ -1,4 +1,4 @@
-import { MAX_SNAPSHOT_QUEUE_BYTES } from '../../core/replication/snapshot-window.js';
+import { MAX_SNAPSHOT_QUEUE_BYTES } from '../../replica/core/replication/snapshot-window.js';
 import type { LinkSender, LinkWindow, ProbeKind } from '../../replica/limits/link-window.js';
 
 /** A message that waits for room on the link. The outbox calls exactly one of its methods, once. */

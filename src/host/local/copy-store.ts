@@ -1,14 +1,14 @@
 import type { GroupNumber } from '../../base/names.js';
 import type { Rng } from '../../base/random.js';
-import type { Listing } from '../../core/host/catalogue-records.js';
-import type { CopyLabel } from '../../core/host/host-io.js';
-import { listOf } from '../../core/membership/roster.js';
-import type { LogRecord } from '../../core/replication/log.js';
+import { listOf } from '../../replica/core/membership/roster.js';
+import type { LogRecord } from '../../replica/core/replication/log.js';
 import { drawStorageId } from '../../replica/log/replica-log.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
 import { Permits } from '../../runtime/concurrency.js';
-import type { NewCopy, SharedLog } from '../../storage/shared/host-storage.js';
 import type { Catalogue } from '../catalogue/catalogue.js';
+import type { Listing } from '../core/catalogue-records.js';
+import type { CopyLabel } from '../core/host-io.js';
+import type { NewCopy, SharedLog } from '../storage/host-storage.js';
 
 export interface CopyStoreListener {
   stored(kind: 'created' | 'deleted', number: GroupNumber): void;

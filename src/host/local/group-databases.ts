@@ -1,14 +1,7 @@
 import { sep } from 'node:path';
 import { causeText, GraftError } from '../../base/errors.js';
 import { describe, type GroupNumber } from '../../base/names.js';
-import {
-  type DatabaseClaim,
-  type DatabaseFacts,
-  type DatabaseOwnership,
-  DatabaseRules,
-} from '../../core/host/database-rules.js';
-import type { LogCondition } from '../../core/host/host-io.js';
-import { LogView } from '../../core/replication/log-view.js';
+import { LogView } from '../../replica/core/replication/log-view.js';
 import { readContent } from '../../replica/log/replica-log.js';
 import {
   type DatabaseLocation,
@@ -16,13 +9,20 @@ import {
   type ResumeDatabase,
 } from '../../replica/machine/persistent/managed-database.js';
 import type { PersistentStateMachine } from '../../replica/machine/persistent/persistent-state-machine.js';
+import type { StoredLog } from '../../replica/storage/log-storage.js';
+import { snapshotStreamsOf } from '../../replica/storage/snapshot-streams.js';
+import { decodeBookmark, logIdOf } from '../../replica/wire/persistent-formats.js';
 import { warn } from '../../runtime/warnings.js';
-import type { StoredLog } from '../../storage/segments/log-storage.js';
-import { snapshotStreamsOf } from '../../storage/segments/snapshot-streams.js';
-import type { SharedLog } from '../../storage/shared/host-storage.js';
-import { decodeBookmark, logIdOf } from '../../wire/replica/persistent-formats.js';
 import type { Catalogue } from '../catalogue/catalogue.js';
 import type { Reconciler } from '../catalogue/reconciler.js';
+import {
+  type DatabaseClaim,
+  type DatabaseFacts,
+  type DatabaseOwnership,
+  DatabaseRules,
+} from '../core/database-rules.js';
+import type { LogCondition } from '../core/host-io.js';
+import type { SharedLog } from '../storage/host-storage.js';
 import { DATABASES_GUIDE, type StartCheck } from './start-check.js';
 
 export interface GroupDatabaseDeps {

@@ -1,10 +1,10 @@
 import { GraftError } from '../../base/errors.js';
 import { type Message, type PreVoteRequest, senderOf } from '../../base/messages.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
+import type { DriverContext, DriverPeer, RpcDriver } from '../../election/rpc-driver.js';
+import { decodeFrame, encodeFrame } from '../../election/wire/codec.js';
 import { EnvironmentDriver, type ReplicaEnvironment, type StartedOptions } from '../../replica/environment.js';
 import type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../../transport/peer-channel-driver.js';
-import type { DriverContext, DriverPeer, RpcDriver } from '../../transport/rpc-driver.js';
-import { decodeFrame, encodeFrame } from '../../wire/election/codec.js';
 import type { LaneName } from '../links/bundles.js';
 import type { HostLinks } from '../links/host-links.js';
 

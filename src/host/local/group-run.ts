@@ -1,7 +1,5 @@
 import type { PreVoteRequest } from '../../base/messages.js';
 import type { GroupNumber, NodeId } from '../../base/names.js';
-import { preferenceOrder } from '../../base/preference-order.js';
-import type { GroupCovers } from '../../core/covers/group-covers.js';
 import type { Administered } from '../../replica/admin.js';
 import type { DiskSpaceDeps, ReplicaSpace } from '../../replica/capacity/disk-space.js';
 import type { StartedOptions } from '../../replica/environment.js';
@@ -14,6 +12,8 @@ import type { HostLimits } from '../capacity/host-limits.js';
 import { LeaderSlots } from '../capacity/leader-slots.js';
 import { type HostTask, RANK, type Rank, type RationedQueue } from '../capacity/rationed-queue.js';
 import type { HostVersions } from '../catalogue/host-versions.js';
+import type { GroupCovers } from '../core/covers/group-covers.js';
+import { preferenceOrder } from '../core/preference-order.js';
 import type { HostLinks } from '../links/host-links.js';
 import { type DriverOwner, GroupDriver } from './group-driver.js';
 import { type StartCheck, wrongStart } from './start-check.js';

@@ -1,12 +1,12 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
 import type { Rng } from '../../base/random.js';
-import { SUSPICIOUS_STARTS } from '../../core/host/condition.js';
-import type { CopyLabel } from '../../core/host/host-io.js';
-import type { FinalState } from '../../core/host/stop-confirmations.js';
 import { Permits } from '../../runtime/concurrency.js';
 import { sleepUnlessAborted } from '../../runtime/timeouts.js';
 import type { CopyEffect } from '../catalogue/reconciler.js';
+import { SUSPICIOUS_STARTS } from '../core/condition.js';
+import type { CopyLabel } from '../core/host-io.js';
+import type { FinalState } from '../core/stop-confirmations.js';
 import { CopyStore, type CopyStoreListener } from './copy-store.js';
 import { type CopyContext, GroupCopy } from './group-copy.js';
 import { type GroupDatabaseDeps, GroupDatabases } from './group-databases.js';

@@ -1,21 +1,15 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, type NodeId } from '../../base/names.js';
-import { awaitsRestore } from '../../core/host/awaited-groups.js';
-import type { CheckedPlacement, Listing } from '../../core/host/catalogue-records.js';
-import { unknownGroup } from '../../core/host/catalogue-state.js';
-import {
-  obstacleOf,
-  placementRefusal,
-  refillRefusal,
-  stalledRefill,
-  upgradeRefusal,
-} from '../../core/host/refusals.js';
-import { discardRefusal } from '../../core/host/restore-refusals.js';
-import { footprintOf, HostRoom } from '../../core/host/room.js';
-import { choiceOf } from '../../core/host/target.js';
 import { within } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import type { WaitLimits } from '../catalogue/reconciler.js';
+import { awaitsRestore } from '../core/awaited-groups.js';
+import type { CheckedPlacement, Listing } from '../core/catalogue-records.js';
+import { unknownGroup } from '../core/catalogue-state.js';
+import { obstacleOf, placementRefusal, refillRefusal, stalledRefill, upgradeRefusal } from '../core/refusals.js';
+import { discardRefusal } from '../core/restore-refusals.js';
+import { footprintOf, HostRoom } from '../core/room.js';
+import { choiceOf } from '../core/target.js';
 import {
   assertOpen,
   closedDuring,

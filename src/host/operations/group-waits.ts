@@ -1,28 +1,14 @@
 import type { NodeId } from '../../base/names.js';
-import type { Listing } from '../../core/host/catalogue-records.js';
-import { rankHosts } from '../../core/host/choosing.js';
-import {
-  acceptsMoves,
-  canVote,
-  conditionOf,
-  hasWorkingQuorum,
-  isDown,
-  slowsQuorum,
-} from '../../core/host/condition.js';
-import type { ClusterState, HostFacts } from '../../core/host/host-io.js';
-import { PlacementRules } from '../../core/host/placement-rules.js';
-import { knownVoters } from '../../core/host/refusals.js';
-import { HostRoom } from '../../core/host/room.js';
-import {
-  availableHosts,
-  isReachable,
-  silentAmong,
-  type Target,
-  targetOf,
-  targetVoters,
-} from '../../core/host/target.js';
 import type { GroupWait } from '../../transport/control/group-description.js';
 import { isAtTarget } from '../catalogue/placement-census.js';
+import type { Listing } from '../core/catalogue-records.js';
+import { rankHosts } from '../core/choosing.js';
+import { acceptsMoves, canVote, conditionOf, hasWorkingQuorum, isDown, slowsQuorum } from '../core/condition.js';
+import type { ClusterState, HostFacts } from '../core/host-io.js';
+import { PlacementRules } from '../core/placement-rules.js';
+import { knownVoters } from '../core/refusals.js';
+import { HostRoom } from '../core/room.js';
+import { availableHosts, isReachable, silentAmong, type Target, targetOf, targetVoters } from '../core/target.js';
 
 interface RepairTiming {
   readonly nowMs: number;

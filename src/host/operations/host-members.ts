@@ -2,11 +2,8 @@ import { GraftError } from '../../base/errors.js';
 import { describe, type NodeId, parseNodeId } from '../../base/names.js';
 import { invalidOption } from '../../base/options.js';
 import type { ReplicaMember } from '../../base/states.js';
-import { nameSome } from '../../core/host/catalogue-state.js';
-import { obstacleOf, removalRefusal } from '../../core/host/refusals.js';
-import { groupsInTheWay } from '../../core/host/removal-rules.js';
-import { planChange } from '../../core/membership/plan-change.js';
-import { MAX_MEMBERS, rosterOf } from '../../core/membership/roster.js';
+import { planChange } from '../../replica/core/membership/plan-change.js';
+import { MAX_MEMBERS, rosterOf } from '../../replica/core/membership/roster.js';
 import {
   type AddMemberOptions,
   memberChangeError,
@@ -15,6 +12,9 @@ import {
 } from '../../replica/requests/members.js';
 import type { Waiting } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
+import { nameSome } from '../core/catalogue-state.js';
+import { obstacleOf, removalRefusal } from '../core/refusals.js';
+import { groupsInTheWay } from '../core/removal-rules.js';
 import { closedDuring, confirmReachability, type HostParts, lastingRefusal } from '../host-parts.js';
 
 /**

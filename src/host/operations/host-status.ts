@@ -6,12 +6,12 @@ import {
   MAX_NAMED_GROUPS,
   type UnhealthyGroup,
 } from '../../base/states.js';
-import type { Listing } from '../../core/host/catalogue-records.js';
-import { isDown } from '../../core/host/condition.js';
-import type { HostFacts } from '../../core/host/host-io.js';
-import { knownVoters } from '../../core/host/refusals.js';
-import { isReachable, isUnderReplicated, votersAmong } from '../../core/host/target.js';
 import type { PlacementCensus } from '../catalogue/placement-census.js';
+import type { Listing } from '../core/catalogue-records.js';
+import { isDown } from '../core/condition.js';
+import type { HostFacts } from '../core/host-io.js';
+import { knownVoters } from '../core/refusals.js';
+import { isReachable, isUnderReplicated, votersAmong } from '../core/target.js';
 import type { GroupCopy } from '../local/group-copy.js';
 
 /** Counts a host's copies, and names the unhealthy groups. */

@@ -1,6 +1,6 @@
 // How keys are written in URLs.
 import { invalidOption } from '../../base/options.js';
-import { checkKey } from '../../runtime/map-calls.js';
+import { checkKey } from '../../map/calls/map-calls.js';
 import { MAX_KEY_BYTES } from './kv-protocol.js';
 
 export const LONE_SURROGATE = /\p{Surrogate}/u;

@@ -12,7 +12,7 @@ import {
 } from '../../base/json.js';
 import { describe } from '../../base/names.js';
 import { printable } from '../../base/printable.js';
-import { type KeyVersion, MAP_LIMITS, type MapChanges, type MapEntry } from '../../runtime/map-calls.js';
+import { type KeyVersion, MAP_LIMITS, type MapChanges, type MapEntry } from '../../map/calls/map-calls.js';
 
 export const MAX_KEY_BYTES = 1_024;
 /** JSON escaping can turn one byte into six. Even then a value fits into a message of 1 MiB. */

@@ -1,4 +1,4 @@
-import type { MapStore } from '../../replica/map/map-store.js';
+import type { MapStore } from '../../map/map-store.js';
 import { pause } from '../../runtime/timeouts.js';
 import { KvError } from './kv-error.js';
 

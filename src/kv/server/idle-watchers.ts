@@ -1,4 +1,4 @@
-import type { ChangeHistory } from '../../replica/map/change-history.js';
+import type { ChangeHistory } from '../../map/change-history.js';
 
 export interface IdleWatcher {
   readonly prefixes: readonly string[];

@@ -1,7 +1,7 @@
 // A batch is a list of independent calls in one request. Each is parsed into the request that it stands for, and is carried out
 // by the same code. Its result is a line of the response, which is sent as soon as it is known.
 import type { ServerResponse } from 'node:http';
-import type { MapStore } from '../../replica/map/map-store.js';
+import type { MapStore } from '../../map/map-store.js';
 import { MAX_BATCH_VALUE_LENGTH } from '../protocol/kv-protocol.js';
 import { badRequest, KvError } from './kv-error.js';
 import { NO_PRECONDITIONS } from './kv-preconditions.js';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isRecord } from '../../base/json.js';
-import { processLimits } from '../../runtime/memory-limits.js';
+import { processLimits } from '../../replica/limits/memory-limits.js';
 
 const MIB = 1_048_576;
 /** The heap for a connection with its request or stream. Bodies and unsent responses are counted separately. */

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import { isRecord } from '../../base/json.js';
 import { describe } from '../../base/names.js';
-import { MAP_LIMITS, type TransactionCommand } from '../../replica/map/commands.js';
+import { MAP_LIMITS, type TransactionCommand } from '../../map/commands.js';
 import { readBody } from '../../transport/http/server.js';
 import { MAX_BATCH_CALLS, MAX_TRANSACTION_BYTES, MAX_VALUE_BYTES } from '../protocol/kv-protocol.js';
 import type { WriteId } from '../protocol/write-id.js';

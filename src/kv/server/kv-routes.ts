@@ -1,8 +1,8 @@
 import type { ServerResponse } from 'node:http';
 import { describe } from '../../base/names.js';
-import type { MapResult, TransactionCommand } from '../../replica/map/commands.js';
-import type { MapEntry } from '../../replica/map/map-state.js';
-import type { MapStore } from '../../replica/map/map-store.js';
+import type { MapResult, TransactionCommand } from '../../map/commands.js';
+import type { MapEntry } from '../../map/map-state.js';
+import type { MapStore } from '../../map/map-store.js';
 import { answerJson } from '../../transport/http/server.js';
 import type { CallResult } from './kv-batch.js';
 import { asKeyCommand, commandFor } from './kv-commands.js';

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { MapStore } from '../../replica/map/map-store.js';
+import type { MapStore } from '../../map/map-store.js';
 import { systemClock } from '../../runtime/clock.js';
 import { forManyCalls, nextTurn } from '../../runtime/timeouts.js';
 import { HttpListener, type ListenAddress } from '../../transport/http/listener.js';

@@ -1,9 +1,9 @@
 // The answers of `graft kv` that have many lines: listings, and the change streams of watchers. No reader has a buffer or a
 // copy of its own. It pulls lines from an immutable view of the map, and then from the history that all readers share.
 import type { ServerResponse } from 'node:http';
-import type { VersionedChange } from '../../replica/map/change-history.js';
-import { type MapView, RetentionMeter } from '../../replica/map/map-state.js';
-import type { MapStore } from '../../replica/map/map-store.js';
+import type { VersionedChange } from '../../map/change-history.js';
+import { type MapView, RetentionMeter } from '../../map/map-state.js';
+import type { MapStore } from '../../map/map-store.js';
 import { Permits } from '../../runtime/concurrency.js';
 import { pause } from '../../runtime/timeouts.js';
 import type { UnsentBytes } from './client-bytes.js';

@@ -4,7 +4,7 @@ import { parseDuration } from '../../base/durations.js';
 import { causeText } from '../../base/errors.js';
 import { isCount, isRecord, type JsonObject } from '../../base/json.js';
 import { describe } from '../../base/names.js';
-import { type KeyVersion, MAP_LIMITS, type MapWrite, type TransactionCommand } from '../../replica/map/commands.js';
+import { type KeyVersion, MAP_LIMITS, type MapWrite, type TransactionCommand } from '../../map/commands.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES, typeOfValue } from '../protocol/kv-protocol.js';
 import { parseWriteId, type WriteId } from '../protocol/write-id.js';
 import { transactionWith } from './kv-commands.js';

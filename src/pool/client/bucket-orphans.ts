@@ -1,8 +1,8 @@
-import { type ElectionName, isElectionName, type PoolName, type Session } from '../../core/pool/ids.js';
-import { ORPHANED_FOR_MS } from '../../core/pool/orphans.js';
 import { forEachAtOnce } from '../../runtime/concurrency.js';
-import type { ObservedBucket } from '../../transport/bucket-driver.js';
-import { decodeElectionRecord, decodeSessionRecord, electionKey, sessionKey } from '../../wire/pool/bucket-json.js';
+import type { ObservedBucket } from '../buckets/bucket-driver.js';
+import { type ElectionName, isElectionName, type PoolName, type Session } from '../core/ids.js';
+import { ORPHANED_FOR_MS } from '../core/orphans.js';
+import { decodeElectionRecord, decodeSessionRecord, electionKey, sessionKey } from '../wire/bucket-json.js';
 
 /** The keys of elections stay forever, so a service that generates names can have any number of them. */
 const MAX_READ = 2_000;

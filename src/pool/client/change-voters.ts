@@ -1,12 +1,12 @@
 import { randomInt } from 'node:crypto';
 import { GraftError } from '../../base/errors.js';
 import { parseNodeId } from '../../base/names.js';
-import { MAX_RANDOM_ID } from '../../core/pool/ids.js';
-import type { VoterList } from '../../core/pool/messages.js';
-import { ListChange, type ListChangeOptions } from '../../core/pool/reconfiguration/list-change.js';
 import { ChildSignal, pause } from '../../runtime/timeouts.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import { AMONG_VOTERS, openPoolChannel } from '../channel.js';
+import { MAX_RANDOM_ID } from '../core/ids.js';
+import type { VoterList } from '../core/messages.js';
+import { ListChange, type ListChangeOptions } from '../core/reconfiguration/list-change.js';
 import type { QueryOptions } from './pool-client.js';
 
 /**

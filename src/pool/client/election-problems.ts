@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/names.js';
-import type { ElectionName, Session } from '../../core/pool/ids.js';
+import type { ElectionName, Session } from '../core/ids.js';
 import {
   decodeMetadata,
   limitProfile,
@@ -7,9 +7,9 @@ import {
   type ReportedMember,
   UNFINISHED_WORK,
   type WorkFailure,
-} from '../../core/pool/profile.js';
-import { givenElection } from '../../core/pool/shard-names.js';
-import { compareNames } from '../../core/pool/shards.js';
+} from '../core/profile.js';
+import { givenElection } from '../core/shard-names.js';
+import { compareNames } from '../core/shards.js';
 
 /** The maximum number of problems in an overview. */
 const MAX_PROBLEMS = 100;

@@ -1,6 +1,6 @@
-import type { ElectionName } from '../../core/pool/ids.js';
-import { givenElection, storedElections } from '../../core/pool/shard-names.js';
-import { compareNames, splitShard } from '../../core/pool/shards.js';
+import type { ElectionName } from '../core/ids.js';
+import { givenElection, storedElections } from '../core/shard-names.js';
+import { compareNames, splitShard } from '../core/shards.js';
 import type { PoolOverview } from './pool-overview.js';
 
 /**

@@ -1,23 +1,23 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { GraftError } from '../../base/errors.js';
 import { type NodeId, parseNodeId } from '../../base/names.js';
-import { type ElectionName, MAX_RANDOM_ID, type PoolName, type Session } from '../../core/pool/ids.js';
-import { bucketNameOf } from '../../core/pool/jetstream/bucket-identity.js';
 import { ChildSignal, pause } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
-import type { ObservableBucketDriver, ObservedBucket } from '../../transport/bucket-driver.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
+import type { ObservableBucketDriver, ObservedBucket } from '../buckets/bucket-driver.js';
+import { AMONG_VOTERS, openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
+import { type ElectionName, MAX_RANDOM_ID, type PoolName, type Session } from '../core/ids.js';
+import { bucketNameOf } from '../core/jetstream/bucket-identity.js';
+import { DEFAULT_BUCKET } from '../member/options.js';
+import type { TriggerLink } from '../trigger-sender.js';
 import {
   decodeMemberReport,
   decodeTriggerNotice,
   encodeRecord,
   MEMBERS_EAR,
   type MemberReport,
-} from '../../wire/pool/bucket-json.js';
-import { type PoolTrigger, type PoolTriggerResponse, type Report, triggerEnvelope } from '../../wire/pool/codec.js';
-import { AMONG_VOTERS, openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
-import { DEFAULT_BUCKET } from '../member/options.js';
-import type { TriggerLink } from '../trigger-sender.js';
+} from '../wire/bucket-json.js';
+import { type PoolTrigger, type PoolTriggerResponse, type Report, triggerEnvelope } from '../wire/codec.js';
 import { BucketOrphans, type UnreleasedElection } from './bucket-orphans.js';
 import { isAllLed, overviewOf, overviewOfMembers, type PoolOverview } from './pool-overview.js';
 import { shardsOf } from './spread-overview.js';

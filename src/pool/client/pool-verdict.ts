@@ -1,13 +1,6 @@
 import { quorumSize } from '../../base/quorum.js';
-import {
-  degraded,
-  type Finding,
-  type HealthVerdict,
-  noAnswerText,
-  outage,
-  scheduleFinding,
-  verdictFrom,
-} from '../../base/verdict.js';
+import { degraded, type Finding, type HealthVerdict, noAnswerText, outage, verdictFrom } from '../../base/verdict.js';
+import { scheduleFinding } from '../../schedule/core/schedule-finding.js';
 import type { ElectionProblem } from './election-problems.js';
 import type { PoolOverview } from './pool-overview.js';
 import { isShardOf, type SpreadOverview } from './spread-overview.js';

@@ -1,7 +1,7 @@
-import type { ScheduleStatus } from '../../base/schedule.js';
-import type { MemberReport } from '../../wire/pool/bucket-json.js';
-import type { PoolReport } from '../../wire/pool/codec.js';
-import { type ListedSchedules, parseRelayedSchedules } from '../../wire/schedule-json.js';
+import type { ScheduleStatus } from '../../schedule/core/schedule.js';
+import { type ListedSchedules, parseRelayedSchedules } from '../../schedule/schedule-json.js';
+import type { MemberReport } from '../wire/bucket-json.js';
+import type { PoolReport } from '../wire/codec.js';
 
 /** Merges the members' schedules, sorted by name. The report of a schedule's leader counts, since it knows the runs. */
 export function schedulesOf(reports: readonly MemberReport[]): readonly ScheduleStatus[] {

@@ -1,10 +1,10 @@
-import { type ElectionName, isElectionName, type Session } from '../../core/pool/ids.js';
-import { MAX_CLAIMS } from '../../core/pool/messages.js';
-import type { ReportedMember } from '../../core/pool/profile.js';
-import { splitShard } from '../../core/pool/shards.js';
-import type { ShardHolder, ShardSpread } from '../../core/pool/status.js';
-import type { MemberReport } from '../../wire/pool/bucket-json.js';
-import type { PoolReport } from '../../wire/pool/codec.js';
+import { type ElectionName, isElectionName, type Session } from '../core/ids.js';
+import { MAX_CLAIMS } from '../core/messages.js';
+import type { ReportedMember } from '../core/profile.js';
+import { splitShard } from '../core/shards.js';
+import type { ShardHolder, ShardSpread } from '../core/status.js';
+import type { MemberReport } from '../wire/bucket-json.js';
+import type { PoolReport } from '../wire/codec.js';
 
 /** The shards that any member can take. */
 export function shardsOf(reports: readonly Pick<MemberReport, 'groups'>[]): ReadonlySet<ElectionName> {

@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
-import { type PoolName, parseElectionName } from '../../core/pool/ids.js';
-import { type TriggerCall, triggerOnLeader } from '../../runtime/schedule/remote-trigger.js';
+import { type TriggerCall, triggerOnLeader } from '../../schedule/remote-trigger.js';
+import { type PoolName, parseElectionName } from '../core/ids.js';
 import { type TriggerAddressee, TriggerSender } from '../trigger-sender.js';
 import type { PoolClient } from './pool-client.js';
 import type { PoolOverview } from './pool-overview.js';

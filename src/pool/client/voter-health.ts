@@ -2,7 +2,7 @@ import { describeMissingCluster } from '../../base/cluster-search.js';
 import type { NodeId } from '../../base/names.js';
 import { quorumSize } from '../../base/quorum.js';
 import { tooOldText } from '../../version.js';
-import type { Report } from '../../wire/pool/codec.js';
+import type { Report } from '../wire/codec.js';
 import type { SpreadOverview } from './spread-overview.js';
 
 /** The names on the latest list that any voter has reported. */

@@ -1,6 +1,6 @@
 import { quorumSize } from '../../base/quorum.js';
-import { isSameSet } from '../../core/pool/reconfiguration/voter-sets.js';
-import type { Report } from '../../wire/pool/codec.js';
+import { isSameSet } from '../core/reconfiguration/voter-sets.js';
+import type { Report } from '../wire/codec.js';
 import { foreignVotersOf, votersOf } from './voter-health.js';
 
 /** The most answers to one question that are kept. */

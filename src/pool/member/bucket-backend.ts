@@ -1,13 +1,14 @@
 import { GraftError } from '../../base/errors.js';
-import type { ElectionName, Session } from '../../core/pool/ids.js';
-import type { BucketMessage, FromBucket } from '../../core/pool/jetstream/bucket-member-io.js';
-import { BucketMemberRules } from '../../core/pool/jetstream/bucket-member-rules.js';
-import type { BucketAction, BucketAnswer } from '../../core/pool/jetstream/records.js';
-import { MAX_CLAIMS } from '../../core/pool/messages.js';
-import type { ShardGroup } from '../../core/pool/shards.js';
-import type { MemberStatus } from '../../core/pool/status.js';
 import type { Timers } from '../../runtime/clock.js';
-import type { BucketReply, OpenBucket } from '../../transport/bucket-driver.js';
+import { fitPoolSchedules, jsonBytes } from '../../schedule/schedule-json.js';
+import type { BucketReply, OpenBucket } from '../buckets/bucket-driver.js';
+import type { ElectionName, Session } from '../core/ids.js';
+import type { BucketMessage, FromBucket } from '../core/jetstream/bucket-member-io.js';
+import { BucketMemberRules } from '../core/jetstream/bucket-member-rules.js';
+import type { BucketAction, BucketAnswer } from '../core/jetstream/records.js';
+import { MAX_CLAIMS } from '../core/messages.js';
+import type { ShardGroup } from '../core/shards.js';
+import type { MemberStatus } from '../core/status.js';
 import {
   decodeElectionRecord,
   decodeIdentity,
@@ -21,9 +22,8 @@ import {
   MEMBERS_EAR,
   type RollCall,
   sessionKey,
-} from '../../wire/pool/bucket-json.js';
-import { MAX_POOL_PAYLOAD_BYTES, type PoolTrigger } from '../../wire/pool/codec.js';
-import { fitPoolSchedules, jsonBytes } from '../../wire/schedule-json.js';
+} from '../wire/bucket-json.js';
+import { MAX_POOL_PAYLOAD_BYTES, type PoolTrigger } from '../wire/codec.js';
 import { BucketScheduleStore } from './bucket-schedule-store.js';
 import { FitnessReport } from './fitness-report.js';
 import { BucketLeaders } from './leaders/bucket-leaders.js';

@@ -1,10 +1,10 @@
-import { parseScheduleRecord } from '../../base/schedule.js';
-import { isRolledBack } from '../../base/schedule-rules.js';
 import { type Clock, calendarMs } from '../../runtime/clock.js';
-import type { WatchedScheduleStore } from '../../runtime/schedule/options.js';
 import { onAbort, sleepUnlessAborted, type Waiting } from '../../runtime/timeouts.js';
-import type { BucketEntry, BucketReply, OpenBucket } from '../../transport/bucket-driver.js';
-import { decodeIdentity, IDENTITY_KEY, scheduleKey } from '../../wire/pool/bucket-json.js';
+import { parseScheduleRecord } from '../../schedule/core/schedule.js';
+import { isRolledBack } from '../../schedule/core/schedule-rules.js';
+import type { WatchedScheduleStore } from '../../schedule/options.js';
+import type { BucketEntry, BucketReply, OpenBucket } from '../buckets/bucket-driver.js';
+import { decodeIdentity, IDENTITY_KEY, scheduleKey } from '../wire/bucket-json.js';
 
 /** A request is lost if the connection or the stream's leader changes. A conditional write is safe to send twice. */
 const RESEND_MS = 1_000;

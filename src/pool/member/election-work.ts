@@ -1,14 +1,14 @@
 import type { GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { WorkState } from '../../base/states.js';
-import type { ElectionName } from '../../core/pool/ids.js';
-import type { MemberCall } from '../../core/pool/member-io.js';
-import { escapedElection } from '../../core/pool/shard-names.js';
 import type { Timers } from '../../runtime/clock.js';
 import { timePassed } from '../../runtime/timeouts.js';
 import type { LeadSettings } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';
 import { LeaderTasks, type LeaderTasksDeps } from '../../runtime/work/leader-tasks.js';
+import type { ElectionName } from '../core/ids.js';
+import type { MemberCall } from '../core/member-io.js';
+import { escapedElection } from '../core/shard-names.js';
 import type { LeaderHint } from './leaders/leader-source.js';
 
 /** The interval at which a member on standby checks for a leader. It is longer than a handover between two others takes. */

@@ -1,4 +1,4 @@
-import type { Fitness, FitnessState } from '../../core/pool/fitness.js';
+import type { Fitness, FitnessState } from '../core/fitness.js';
 import type { OwnProfile } from './own-profile.js';
 
 /** Late responses also arrive at the end of an outage, but only for a moment. */

@@ -1,12 +1,12 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import type { ElectionName } from '../../core/pool/ids.js';
-import { MAX_CLAIMS } from '../../core/pool/messages.js';
-import { escapedElection, givenElection } from '../../core/pool/shard-names.js';
-import { electionOf, MAX_GROUPS, type ShardGroup, splitShard } from '../../core/pool/shards.js';
 import type { Reporter } from '../../runtime/reporter.js';
 import type { LeadOptions, LeadSettings } from '../../runtime/work/lead-options.js';
 import type { Work } from '../../runtime/work/leader-task.js';
+import type { ElectionName } from '../core/ids.js';
+import { MAX_CLAIMS } from '../core/messages.js';
+import { escapedElection, givenElection } from '../core/shard-names.js';
+import { electionOf, MAX_GROUPS, type ShardGroup, splitShard } from '../core/shards.js';
 import type { ElectionWork, WorkRegistry } from './election-work.js';
 import type { AnyPoolMember } from './member.js';
 import { checkNameClashes } from './name-clashes.js';

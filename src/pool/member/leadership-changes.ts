@@ -1,8 +1,8 @@
 import type { Term } from '../../base/messages.js';
-import { type ElectionName, parseElectionName } from '../../core/pool/ids.js';
-import type { LossReason } from '../../core/pool/member-io.js';
-import { givenElection } from '../../core/pool/shard-names.js';
 import type { Reporter } from '../../runtime/reporter.js';
+import { type ElectionName, parseElectionName } from '../core/ids.js';
+import type { LossReason } from '../core/member-io.js';
+import { givenElection } from '../core/shard-names.js';
 import type { WorkRegistry } from './election-work.js';
 import type { LeadCalls } from './lead-calls.js';
 import type { LeaderDirectory } from './leaders/leader-directory.js';

@@ -3,9 +3,15 @@ import type { Instant } from '../../base/instants.js';
 import { leaseDurationMs } from '../../base/lease.js';
 import type { Term } from '../../base/messages.js';
 import { diagnose, type Remedy } from '../../base/remedies.js';
-import type { ScheduleStatus } from '../../base/schedule.js';
-import type { ElectionName, Session } from '../../core/pool/ids.js';
-import type { BucketMessage, FromBucket } from '../../core/pool/jetstream/bucket-member-io.js';
+import type { Timers } from '../../runtime/clock.js';
+import { toCalendarMs } from '../../runtime/clock.js';
+import { deferred } from '../../runtime/deferred.js';
+import { type Deadline, StepLoop } from '../../runtime/step-loop.js';
+import { within } from '../../runtime/timeouts.js';
+import type { ScheduleStatus } from '../../schedule/core/schedule.js';
+import type { WatchedScheduleStore } from '../../schedule/options.js';
+import type { ElectionName, Session } from '../core/ids.js';
+import type { BucketMessage, FromBucket } from '../core/jetstream/bucket-member-io.js';
 import type {
   Broadcast,
   FromVoter,
@@ -13,18 +19,12 @@ import type {
   LossReason,
   MemberCall,
   MemberOutcome,
-} from '../../core/pool/member-io.js';
-import { withGivenNames } from '../../core/pool/shard-names.js';
-import type { ShardGroup } from '../../core/pool/shards.js';
-import type { MemberStatus } from '../../core/pool/status.js';
-import type { Timers } from '../../runtime/clock.js';
-import { toCalendarMs } from '../../runtime/clock.js';
-import { deferred } from '../../runtime/deferred.js';
-import type { WatchedScheduleStore } from '../../runtime/schedule/options.js';
-import { type Deadline, StepLoop } from '../../runtime/step-loop.js';
-import { within } from '../../runtime/timeouts.js';
-import type { PoolTrigger, PoolTriggerResponse } from '../../wire/pool/codec.js';
+} from '../core/member-io.js';
+import { withGivenNames } from '../core/shard-names.js';
+import type { ShardGroup } from '../core/shards.js';
+import type { MemberStatus } from '../core/status.js';
 import type { TriggerLink } from '../trigger-sender.js';
+import type { PoolTrigger, PoolTriggerResponse } from '../wire/codec.js';
 import type { LeaderSource } from './leaders/leader-source.js';
 import type { PoolSettings } from './options.js';
 

@@ -1,7 +1,7 @@
 import { GraftError } from '../../base/errors.js';
-import { type ElectionName, isElectionName } from '../../core/pool/ids.js';
-import { givenShardName } from '../../core/pool/shard-names.js';
-import { type ShardGroup, splitShard } from '../../core/pool/shards.js';
+import { type ElectionName, isElectionName } from '../core/ids.js';
+import { givenShardName } from '../core/shard-names.js';
+import { type ShardGroup, splitShard } from '../core/shards.js';
 
 /**
  * Shard `acme.com` of `tenant` is another election than shard `com` of `tenant.acme`, or the ordinary `tenant.acme.com`.

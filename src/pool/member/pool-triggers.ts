@@ -1,18 +1,18 @@
 import { GraftError } from '../../base/errors.js';
-import { readTriggerRequest } from '../../base/trigger.js';
-import type { ElectionName } from '../../core/pool/ids.js';
 import type { Clock } from '../../runtime/clock.js';
+import { onAbort, untilAborted } from '../../runtime/timeouts.js';
+import { readTriggerRequest } from '../../schedule/core/trigger.js';
 import {
   TRIGGER_TIMEOUT_MS,
   type TriggerCall,
   toTriggerOutcome,
   triggerOnLeader,
   unconfirmedTrigger,
-} from '../../runtime/schedule/remote-trigger.js';
-import type { Schedules } from '../../runtime/schedule/schedules.js';
-import { onAbort, untilAborted } from '../../runtime/timeouts.js';
-import type { PoolTrigger, PoolTriggerResponse } from '../../wire/pool/codec.js';
+} from '../../schedule/remote-trigger.js';
+import type { Schedules } from '../../schedule/schedules.js';
+import type { ElectionName } from '../core/ids.js';
 import { TriggerSender } from '../trigger-sender.js';
+import type { PoolTrigger, PoolTriggerResponse } from '../wire/codec.js';
 import type { LeaderDirectory } from './leaders/leader-directory.js';
 import type { AnyPoolMember } from './member.js';
 

@@ -1,11 +1,11 @@
 import { GraftError } from '../../base/errors.js';
-import type { ElectionName } from '../../core/pool/ids.js';
-import { MAX_UNFINISHED, UNFINISHED_WORK, type WorkFailure } from '../../core/pool/profile.js';
-import { givenElection } from '../../core/pool/shard-names.js';
 import type { Clock } from '../../runtime/clock.js';
 import { type Deferred, deferred } from '../../runtime/deferred.js';
-import type { TrackJob } from '../../runtime/schedule/job-attempt.js';
 import { onAbort, untilAborted, within } from '../../runtime/timeouts.js';
+import type { TrackJob } from '../../schedule/job-attempt.js';
+import type { ElectionName } from '../core/ids.js';
+import { MAX_UNFINISHED, UNFINISHED_WORK, type WorkFailure } from '../core/profile.js';
+import { givenElection } from '../core/shard-names.js';
 
 /** The default of `graft drain --timeout` too. */
 const DRAIN_WAIT_MS = 60_000;

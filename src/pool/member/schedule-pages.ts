@@ -1,6 +1,6 @@
-import type { ScheduleStatus } from '../../base/schedule.js';
-import { MAX_SCHEDULE_PAGE_BYTES } from '../../wire/pool/codec.js';
-import { firstSchedules, scheduleRank } from '../../wire/schedule-json.js';
+import type { ScheduleStatus } from '../../schedule/core/schedule.js';
+import { firstSchedules, scheduleRank } from '../../schedule/schedule-json.js';
+import { MAX_SCHEDULE_PAGE_BYTES } from '../wire/codec.js';
 
 const PAGE_INTERVAL_MS = 250;
 /** An unchanged status is repeated, since heartbeats get lost and voters keep it in memory only. */

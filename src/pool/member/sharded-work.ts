@@ -1,20 +1,13 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
-import type { ElectionName } from '../../core/pool/ids.js';
-import { givenShardName, storedShardName } from '../../core/pool/shard-names.js';
-import {
-  compareNames,
-  electionOf,
-  type ShardGroup,
-  shardKeyOf,
-  splitShard,
-  withShardNames,
-} from '../../core/pool/shards.js';
 import { AsyncContext } from '../../runtime/async-context.js';
 import { type Deferred, deferred } from '../../runtime/deferred.js';
 import { onAbort } from '../../runtime/timeouts.js';
 import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.js';
 import type { Leadership, Work } from '../../runtime/work/leader-task.js';
+import type { ElectionName } from '../core/ids.js';
+import { givenShardName, storedShardName } from '../core/shard-names.js';
+import { compareNames, electionOf, type ShardGroup, shardKeyOf, splitShard, withShardNames } from '../core/shards.js';
 import type { ElectionWork, WorkRegistry } from './election-work.js';
 import type { AnyPoolMember } from './member.js';
 import type { OwnProfile } from './own-profile.js';

@@ -2,11 +2,11 @@
 import type { GraftError, GraftErrorCode } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
 import type { OptionNames } from '../../base/options.js';
-import type { ScheduleStatus } from '../../base/schedule.js';
 import type { WorkState } from '../../base/states.js';
-import type { ElectionName, PoolName } from '../../core/pool/ids.js';
-import type { LossReason } from '../../core/pool/member-io.js';
-import type { MemberElectionStatus, MemberStatus } from '../../core/pool/status.js';
+import type { ScheduleStatus } from '../../schedule/core/schedule.js';
+import type { ElectionName, PoolName } from '../core/ids.js';
+import type { LossReason } from '../core/member-io.js';
+import type { MemberElectionStatus, MemberStatus } from '../core/status.js';
 
 /** The status of a member at one instant. */
 export interface MembershipStatus extends MemberStatus {

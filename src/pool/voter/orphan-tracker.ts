@@ -1,8 +1,8 @@
-import type { ElectionName, PoolName, Session } from '../../core/pool/ids.js';
-import type { Frame } from '../../core/pool/messages.js';
-import { isOfLiveGroup, ORPHANED_FOR_MS } from '../../core/pool/orphans.js';
-import type { PoolStatus } from '../../core/pool/status.js';
-import type { VoterRules } from '../../core/pool/voter/voter-rules.js';
+import type { ElectionName, PoolName, Session } from '../core/ids.js';
+import type { Frame } from '../core/messages.js';
+import { isOfLiveGroup, ORPHANED_FOR_MS } from '../core/orphans.js';
+import type { PoolStatus } from '../core/status.js';
+import type { VoterRules } from '../core/voter/voter-rules.js';
 
 /**
  * Finds the orphaned elections of each pool. The rules forget an election together with its last candidate, so this

@@ -1,11 +1,11 @@
 import type { NodeId } from '../../base/names.js';
-import type { ElectionName, PoolName, Session } from '../../core/pool/ids.js';
-import { MAX_ORPHANED } from '../../core/pool/orphans.js';
-import type { ReportedMember } from '../../core/pool/profile.js';
-import { MAX_GROUPS } from '../../core/pool/shards.js';
-import type { PoolStatus, VoterStatus } from '../../core/pool/status.js';
-import type { VoterRules } from '../../core/pool/voter/voter-rules.js';
 import { VERSION } from '../../version.js';
+import type { ElectionName, PoolName, Session } from '../core/ids.js';
+import { MAX_ORPHANED } from '../core/orphans.js';
+import type { ReportedMember } from '../core/profile.js';
+import { MAX_GROUPS } from '../core/shards.js';
+import type { PoolStatus, VoterStatus } from '../core/status.js';
+import type { VoterRules } from '../core/voter/voter-rules.js';
 import {
   type ElectionReport,
   type LeadersReport,
@@ -13,7 +13,7 @@ import {
   MAX_REPORTED,
   type PoolReport,
   type Report,
-} from '../../wire/pool/codec.js';
+} from '../wire/codec.js';
 
 /** The fraction of a voter's time that queries may take, and their maximum burst. */
 const TIME_SHARE = 0.05;

@@ -1,13 +1,13 @@
-import { isElectionName, type PoolName } from '../../core/pool/ids.js';
-import type { Frame } from '../../core/pool/messages.js';
-import type { VoterRules } from '../../core/pool/voter/voter-rules.js';
-import { MAX_SCHEDULE_PAGE_BYTES, payloadRoom, type Report } from '../../wire/pool/codec.js';
 import {
   fitPoolSchedules,
   parseRelayedSchedules,
   type RelayedSchedule,
   withoutRuns,
-} from '../../wire/schedule-json.js';
+} from '../../schedule/schedule-json.js';
+import { isElectionName, type PoolName } from '../core/ids.js';
+import type { Frame } from '../core/messages.js';
+import type { VoterRules } from '../core/voter/voter-rules.js';
+import { MAX_SCHEDULE_PAGE_BYTES, payloadRoom, type Report } from '../wire/codec.js';
 
 /** For all pools together. Beyond it, the status that was received longest ago is dropped. */
 const MAX_CACHED = 20_000;

@@ -12,16 +12,16 @@ import { isatty } from 'node:tty';
 import { promisify } from 'node:util';
 import { causeText, GraftError } from '../../base/errors.js';
 import { type ClusterName, parseClusterName } from '../../base/names.js';
-import type { SeatList } from '../../core/membership/seats.js';
 import type { Waiting } from '../../runtime/timeouts.js';
 import { type ByteRange, logFailure, unlessMissing } from '../../storage/files/file-system.js';
 import { inheritedFile, type NamedFile, resolveFile } from '../../storage/files/named-files.js';
 import { readRange } from '../../storage/files/node-file-system.js';
-import type { SnapshotPlace } from '../../storage/segments/log-storage.js';
-import { SnapshotFile } from '../../storage/segments/snapshot-format.js';
 import { BATCH_BLOCK_BYTES, decodeOnlyHeader } from '../../storage/wal/batch-file.js';
-import { isCheckpointMarker } from '../../wire/replica/persistent-formats.js';
-import { headerIn } from '../../wire/replica/state-chunks.js';
+import type { SeatList } from '../core/membership/seats.js';
+import type { SnapshotPlace } from '../storage/log-storage.js';
+import { SnapshotFile } from '../storage/snapshot-format.js';
+import { isCheckpointMarker } from '../wire/persistent-formats.js';
+import { headerIn } from '../wire/state-chunks.js';
 import { BackupStream, defectiveBackup, notOneFile, PIECE_BYTES, type Pieces } from './backup-stream.js';
 
 /** A path, the bytes themselves, or 0 for the standard input. */

@@ -3,18 +3,18 @@ import { GraftError } from '../../base/errors.js';
 import type { ClusterName } from '../../base/names.js';
 import { type OptionTable, ofType, oneOf } from '../../base/options.js';
 import { diagnose } from '../../base/remedies.js';
-import type { SeatList } from '../../core/membership/seats.js';
-import type { RaftGroup } from '../../core/raft/raft-group.js';
-import type { LogIndex } from '../../core/replication/log.js';
 import type { Waiting, WaitingGroups } from '../../runtime/timeouts.js';
-import { frameState, StateDigest, type StateFrame } from '../../storage/segments/snapshot-format.js';
-import { decodeStateHeader, encodeStateHeader, formatOf, type StateHeader } from '../../wire/replica/codec.js';
-import { ByteQueue } from '../../wire/replica/state-chunks.js';
+import type { SeatList } from '../core/membership/seats.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import type { LogIndex } from '../core/replication/log.js';
 import type { CapturedState } from '../machine/persistence.js';
 import { UNREPEATABLE_ADVICE } from '../machine/persistent/database-view.js';
 import { checkRepeated, encodeStateViews } from '../machine/state-stream.js';
 import type { Reads } from '../requests/reads.js';
 import type { SnapshotDeps } from '../snapshots/snapshots.js';
+import { frameState, StateDigest, type StateFrame } from '../storage/snapshot-format.js';
+import { decodeStateHeader, encodeStateHeader, formatOf, type StateHeader } from '../wire/codec.js';
+import { ByteQueue } from '../wire/state-chunks.js';
 
 /** The options of `Replica.snapshot`. */
 export interface SnapshotOptions extends Waiting {

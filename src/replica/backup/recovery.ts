@@ -6,13 +6,13 @@ import { CLOCK, RNG } from '../../runtime/runtime.js';
 import { openFailure } from '../../storage/files/denied-access.js';
 import { unlessMissing } from '../../storage/files/file-system.js';
 import { giveAwayDirectory } from '../../storage/files/ownership.js';
-import type { LogStorage } from '../../storage/segments/log-storage.js';
-import { snapshotStreamsOf, writeSnapshot } from '../../storage/segments/snapshot-streams.js';
+import type { LogStorage } from '../storage/log-storage.js';
+import { snapshotStreamsOf, writeSnapshot } from '../storage/snapshot-streams.js';
 import { type BackupSummary, inspectBackup, type OpenBackup, openBackup } from './backup-reader.js';
 import { idsIn, RecoveringLog, type Recovery } from './recovering-log.js';
 
 // Operations on a closed log that make it the only member of a new cluster (docs/internals/replication.md, rule 43,
-// recovery). What is written is decided in core/raft/recovery.ts.
+// recovery). What is written is decided in replica/core/raft/recovery.ts.
 
 /** The options of `forceNewCluster`. */
 export interface ForceNewClusterOptions {

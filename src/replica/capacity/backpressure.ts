@@ -1,11 +1,11 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import { type ReplicaStatus, SHORTAGES } from '../../base/states.js';
-import type { RaftGroup } from '../../core/raft/raft-group.js';
-import { SHORTAGE } from '../../core/replication/disk-budget.js';
-import type { LogIndex, LogPosition } from '../../core/replication/log.js';
-import type { ReplicaMessage } from '../../core/replication/messages.js';
 import type { Clock } from '../../runtime/clock.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import { SHORTAGE } from '../core/replication/disk-budget.js';
+import type { LogIndex, LogPosition } from '../core/replication/log.js';
+import type { ReplicaMessage } from '../core/replication/messages.js';
 import { HEAP_SHORTAGE, hasBudget, heapFull, type ReplicaLimits } from '../limits/limits.js';
 import { type LinkWindow, linkWindowOf } from '../limits/link-window.js';
 import type { ReplicaLog } from '../log/replica-log.js';

@@ -1,5 +1,5 @@
 import type { Footprint } from '../../base/host-vitals.js';
-import type { RaftGroup } from '../../core/raft/raft-group.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
 import type { Reclaimable } from '../limits/limits.js';
 import type { ReplicaLog } from '../log/replica-log.js';
 import type { ApplyQueue } from '../machine/apply-queue.js';

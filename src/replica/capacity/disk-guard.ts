@@ -1,13 +1,7 @@
-import {
-  budgetOf,
-  type DiskBudget,
-  type DiskVerdict,
-  logLimitsOf,
-  SHORTAGE,
-} from '../../core/replication/disk-budget.js';
-import type { LogVolume } from '../../storage/segments/log-storage.js';
+import { budgetOf, type DiskBudget, type DiskVerdict, logLimitsOf, SHORTAGE } from '../core/replication/disk-budget.js';
 import type { Compactor, OwnDiskPort, SharedDiskPort, TakenSnapshot } from '../snapshots/compactor.js';
 import type { SnapshotDeps } from '../snapshots/snapshots.js';
+import type { LogVolume } from '../storage/log-storage.js';
 
 export interface DiskGuardDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'log' | 'reporter' | 'persistence'> {
   readonly compactor: Compactor;

@@ -1,8 +1,8 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
-import { BACKOFF_MS } from '../../core/raft/snapshots/snapshot-io.js';
-import type { CopySize } from '../../core/replication/cleaning.js';
-import { type DiskVerdict, SHORTAGE } from '../../core/replication/disk-budget.js';
+import { BACKOFF_MS } from '../core/raft/snapshots/snapshot-io.js';
+import type { CopySize } from '../core/replication/cleaning.js';
+import { type DiskVerdict, SHORTAGE } from '../core/replication/disk-budget.js';
 import type { SharedDiskPort, TakenSnapshot } from '../snapshots/compactor.js';
 import type { Backlog, Guard } from './disk-guard.js';
 import { type DiskSpaceDeps, HandOver, type ReplicaSpace, RUNBOOK, usageStatus } from './disk-space.js';

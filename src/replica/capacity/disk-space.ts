@@ -1,9 +1,9 @@
 import type { NodeId } from '../../base/names.js';
 import type { ReplicaStatus } from '../../base/states.js';
-import { quorumShortage, SHORTAGE } from '../../core/replication/disk-budget.js';
-import type { SpaceNotice } from '../../core/replication/messages.js';
 import { instantOf, type Timer } from '../../runtime/clock.js';
 import type { Reporter } from '../../runtime/reporter.js';
+import { quorumShortage, SHORTAGE } from '../core/replication/disk-budget.js';
+import type { SpaceNotice } from '../core/replication/messages.js';
 import type { SpaceDemand } from '../limits/database-space.js';
 import type { ReplicaLimits } from '../limits/limits.js';
 import type { ReplicaChannel } from '../peers/replica-channel.js';

@@ -8,7 +8,8 @@ import {
   type LogRecord,
   type LogSnapshot,
   withHiddenGrant,
-} from '../../core/replication/log.js';
+} from '../core/replication/log.js';
+import { describeRefused, isThenable } from '../state-machine.js';
 import type {
   LogPorts,
   LogStorage,
@@ -16,9 +17,8 @@ import type {
   SnapshotReader,
   SnapshotStreams,
   StoredLog,
-} from '../../storage/segments/log-storage.js';
-import { SegmentedLog } from '../../storage/segments/segmented-log.js';
-import { describeRefused, isThenable } from '../state-machine.js';
+} from '../storage/log-storage.js';
+import { SegmentedLog } from '../storage/segmented-log.js';
 
 /**
  * Wraps a user's `LogStorage`. Its errors get the codes of disk errors, so that they are not taken for bugs of this

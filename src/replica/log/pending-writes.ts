@@ -1,10 +1,10 @@
 import type { GraftError } from '../../base/errors.js';
 import type { WriteNumber } from '../../base/messages.js';
-import type { LogRecord } from '../../core/replication/log.js';
-import { watchForStall } from '../../node/log-writer.js';
+import { watchForStall } from '../../election/node/log-writer.js';
 import type { Timer } from '../../runtime/clock.js';
 import type { Reporter } from '../../runtime/reporter.js';
 import type { LoopHandle } from '../../runtime/step-loop.js';
+import type { LogRecord } from '../core/replication/log.js';
 import type { ReplicaLog } from './replica-log.js';
 
 interface PendingWriteDeps {

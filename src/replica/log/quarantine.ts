@@ -2,12 +2,12 @@ import type { GraftError } from '../../base/errors.js';
 import type { WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { diagnose } from '../../base/remedies.js';
-import { rosterOf } from '../../core/membership/roster.js';
-import type { Quarantine, SeatList } from '../../core/membership/seats.js';
-import type { RaftEffect } from '../../core/raft/raft-io.js';
-import type { LogRecord } from '../../core/replication/log.js';
 import { deferred } from '../../runtime/deferred.js';
-import type { LogPorts, LogStorage } from '../../storage/segments/log-storage.js';
+import { rosterOf } from '../core/membership/roster.js';
+import type { Quarantine, SeatList } from '../core/membership/seats.js';
+import type { RaftEffect } from '../core/raft/raft-io.js';
+import type { LogRecord } from '../core/replication/log.js';
+import type { LogPorts, LogStorage } from '../storage/log-storage.js';
 
 // A replica that has closed with REPLICA_DIVERGED or ENTRIES_LOST stores that verdict (docs/internals/replication.md, rule 47,
 // checksums). It is part of the stored configuration, so it works on any storage of format 2, survives compaction, and ends

@@ -3,15 +3,15 @@ import type { WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import type { Rng } from '../../base/random.js';
 import { diagnose, diagnosisOf } from '../../base/remedies.js';
-import type { ConfigurationEntry } from '../../core/membership/configuration.js';
-import { rosterOf } from '../../core/membership/roster.js';
-import type { Quarantine, SeatList } from '../../core/membership/seats.js';
-import { isUnfinishedRestore } from '../../core/raft/recovery.js';
-import { REPLACED } from '../../core/raft/succession.js';
-import { DurableLog, type LogOutline } from '../../core/replication/durable-log.js';
-import type { LogEntry, LogIndex, LogPosition, LogRecord } from '../../core/replication/log.js';
-import { openLog, type RecoveredLog } from '../../core/replication/log-view.js';
 import type { Timers } from '../../runtime/clock.js';
+import type { ConfigurationEntry } from '../core/membership/configuration.js';
+import { rosterOf } from '../core/membership/roster.js';
+import type { Quarantine, SeatList } from '../core/membership/seats.js';
+import { isUnfinishedRestore } from '../core/raft/recovery.js';
+import { REPLACED } from '../core/raft/succession.js';
+import { DurableLog, type LogOutline } from '../core/replication/durable-log.js';
+import type { LogEntry, LogIndex, LogPosition, LogRecord } from '../core/replication/log.js';
+import { openLog, type RecoveredLog } from '../core/replication/log-view.js';
 import type {
   LogStorage,
   LogVolume,
@@ -20,9 +20,9 @@ import type {
   SnapshotStreams,
   SnapshotWriter,
   StoredLog,
-} from '../../storage/segments/log-storage.js';
-import { snapshotStreamsOf, withSnapshot } from '../../storage/segments/snapshot-streams.js';
-import { votersIn } from '../../wire/replica/state-chunks.js';
+} from '../storage/log-storage.js';
+import { snapshotStreamsOf, withSnapshot } from '../storage/snapshot-streams.js';
+import { votersIn } from '../wire/state-chunks.js';
 import { quarantined, storeQuarantine, WriteNumbers, withoutQuarantine } from './quarantine.js';
 
 export interface ReplicaLogOptions {

@@ -1,9 +1,9 @@
 import { GraftError } from '../../base/errors.js';
-import type { RaftGroup } from '../../core/raft/raft-group.js';
-import type { LogEntry, LogIndex } from '../../core/replication/log.js';
 import { bindContext } from '../../runtime/async-context.js';
 import type { Clock } from '../../runtime/clock.js';
 import { untilAborted } from '../../runtime/timeouts.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import type { LogEntry, LogIndex } from '../core/replication/log.js';
 import { APPLY_TURN_MS, type ReplicaLimits } from '../limits/limits.js';
 import { READ_BYTES, type ReplicaLog } from '../log/replica-log.js';
 import type { ReplicatedState } from './replicated-state.js';

@@ -1,8 +1,8 @@
 import { causeText, GraftError } from '../../base/errors.js';
-import type { LogIndex } from '../../core/replication/log.js';
-import type { Checksum } from '../../core/replication/messages.js';
-import type { StateHeader } from '../../wire/replica/codec.js';
+import type { LogIndex } from '../core/replication/log.js';
+import type { Checksum } from '../core/replication/messages.js';
 import { describeRefused, type StateMachine } from '../state-machine.js';
+import type { StateHeader } from '../wire/codec.js';
 import { isListResults } from './persistent/managed-database.js';
 
 /** The checksums of this many entries are kept, and those of as many checkpoints. */

@@ -1,8 +1,8 @@
 import type { Term } from '../../base/messages.js';
-import type { LogIndex, LogPosition } from '../../core/replication/log.js';
 import type { Clock } from '../../runtime/clock.js';
-import type { SnapshotReader } from '../../storage/segments/log-storage.js';
+import type { LogIndex, LogPosition } from '../core/replication/log.js';
 import type { LogContent, ReplicaLog } from '../log/replica-log.js';
+import type { SnapshotReader } from '../storage/log-storage.js';
 import type { ApplyQueue } from './apply-queue.js';
 import type { Capture } from './machine-snapshots.js';
 import type { DatabaseView } from './persistent/database-view.js';

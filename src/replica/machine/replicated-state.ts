@@ -1,21 +1,21 @@
 import { causeText, GraftError } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
-import { isRecoveryEntry } from '../../core/membership/roster.js';
-import type { SeatList } from '../../core/membership/seats.js';
-import { commandIndexAfter } from '../../core/raft/recovery.js';
-import type { LogEntry, LogIndex } from '../../core/replication/log.js';
-import type { RequestId } from '../../core/replication/messages.js';
-import { RecentProposals } from '../../core/replication/recent-proposals.js';
+import { isRecoveryEntry } from '../core/membership/roster.js';
+import type { SeatList } from '../core/membership/seats.js';
+import { commandIndexAfter } from '../core/raft/recovery.js';
+import type { LogEntry, LogIndex } from '../core/replication/log.js';
+import type { RequestId } from '../core/replication/messages.js';
+import { RecentProposals } from '../core/replication/recent-proposals.js';
+import type { CommandCodec, Entry, StateMachine } from '../state-machine.js';
+import { describeRefused, isThenable } from '../state-machine.js';
 import {
   decodeCommandBatch,
   decodeStateHeader,
   encodeStateHeader,
   machineVersionIn,
   type StateHeader,
-} from '../../wire/replica/codec.js';
-import { isCheckpointMarker } from '../../wire/replica/persistent-formats.js';
-import type { CommandCodec, Entry, StateMachine } from '../state-machine.js';
-import { describeRefused, isThenable } from '../state-machine.js';
+} from '../wire/codec.js';
+import { isCheckpointMarker } from '../wire/persistent-formats.js';
 import { Checksums } from './checksums.js';
 import { ENTER_VERSION, MAP_VERSION, randomFirstIndex, SKIP_TIME } from './first-index.js';
 import { type Capture, captureChunks, restoreChunks } from './machine-snapshots.js';

@@ -1,14 +1,14 @@
 import { causeText, GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
-import { isReplacedIn } from '../../core/membership/former-members.js';
-import type { HelloAnswer } from '../../core/membership/messages.js';
-import { MAX_ADDRESS_LENGTH, MAX_MEMBERS } from '../../core/membership/roster.js';
-import type { SeatList } from '../../core/membership/seats.js';
-import { awaitedMembers } from '../../core/raft/lineage.js';
-import type { RaftGroup } from '../../core/raft/raft-group.js';
-import { replacementNotice } from '../../core/raft/replaced-directories.js';
-import type { SeatNotice } from '../../core/replication/messages.js';
-import type { DriverPeer, RpcDriver } from '../../transport/rpc-driver.js';
+import type { DriverPeer, RpcDriver } from '../../election/rpc-driver.js';
+import { isReplacedIn } from '../core/membership/former-members.js';
+import type { HelloAnswer } from '../core/membership/messages.js';
+import { MAX_ADDRESS_LENGTH, MAX_MEMBERS } from '../core/membership/roster.js';
+import type { SeatList } from '../core/membership/seats.js';
+import { awaitedMembers } from '../core/raft/lineage.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import { replacementNotice } from '../core/raft/replaced-directories.js';
+import type { SeatNotice } from '../core/replication/messages.js';
 import type { ReplicaChannel } from './replica-channel.js';
 
 export interface ReplicaPeersDeps {

@@ -1,15 +1,15 @@
 import { causeText, GraftError } from '../../base/errors.js';
 import type { ClusterName, NodeId } from '../../base/names.js';
-import { senderNamedIn } from '../../core/raft/cluster-filter.js';
-import type { RaftGroup } from '../../core/raft/raft-group.js';
-import type { LogIndex } from '../../core/replication/log.js';
-import type { AppendRequest, ReplicaMessage, SeatNotice } from '../../core/replication/messages.js';
-import { BARRIER_INDEX } from '../../core/replication/snapshot-barriers.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
 import type { ChannelContext, ChannelDriver } from '../../transport/channel-driver.js';
 import type { PeerChannel, PeerChannelDriver } from '../../transport/peer-channel-driver.js';
 import { type Codec, TypedChannel } from '../../transport/typed-channel.js';
-import { decodeReplicaMessage, encodeReplicaMessage, roomFor } from '../../wire/replica/codec.js';
+import { senderNamedIn } from '../core/raft/cluster-filter.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import type { LogIndex } from '../core/replication/log.js';
+import type { AppendRequest, ReplicaMessage, SeatNotice } from '../core/replication/messages.js';
+import { BARRIER_INDEX } from '../core/replication/snapshot-barriers.js';
+import { decodeReplicaMessage, encodeReplicaMessage, roomFor } from '../wire/codec.js';
 import { type AddressedNotice, CommitNotices } from './commit-notices.js';
 
 export interface ReplicaChannelOptions extends Pick<ChannelContext, 'id' | 'report' | 'ended'> {

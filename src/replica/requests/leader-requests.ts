@@ -1,8 +1,8 @@
 import { GraftError } from '../../base/errors.js';
 import type { Incarnation } from '../../base/messages.js';
-import type { RaftGroup } from '../../core/raft/raft-group.js';
-import type { Proposal, ReadRequest, RequestId } from '../../core/replication/messages.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import type { Proposal, ReadRequest, RequestId } from '../core/replication/messages.js';
 import type { ApplyQueue } from '../machine/apply-queue.js';
 import type { ReplicaChannel } from '../peers/replica-channel.js';
 import type { ReplicaConditions } from '../policy.js';

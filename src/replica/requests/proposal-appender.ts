@@ -1,12 +1,12 @@
 import type { Term } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
-import type { ReplicaComparison } from '../../core/raft/comparison.js';
-import type { PostedRaftInput } from '../../core/raft/raft-io.js';
-import type { CommandBatch, Proposal } from '../../core/replication/messages.js';
-import { ProposalQueue } from '../../core/replication/proposal-queue.js';
 import type { StepLoop } from '../../runtime/step-loop.js';
-import { bytesOf, encodeCommandBatches } from '../../wire/replica/codec.js';
 import type { Backpressure } from '../capacity/backpressure.js';
+import type { ReplicaComparison } from '../core/raft/comparison.js';
+import type { PostedRaftInput } from '../core/raft/raft-io.js';
+import type { CommandBatch, Proposal } from '../core/replication/messages.js';
+import { ProposalQueue } from '../core/replication/proposal-queue.js';
+import { bytesOf, encodeCommandBatches } from '../wire/codec.js';
 import { LeaderDate, type LogTime } from './leader-date.js';
 import type { Delivery, RequestDeps } from './leader-requests.js';
 

@@ -1,14 +1,14 @@
 import { GraftError } from '../../base/errors.js';
-import type { LogIndex } from '../../core/replication/log.js';
-import type { Proposal, ProposalRefusal, RequestId } from '../../core/replication/messages.js';
 import { instantOf } from '../../runtime/clock.js';
 import { within } from '../../runtime/timeouts.js';
-import { bytesOf, COMMAND_FRAME_BYTES } from '../../wire/replica/codec.js';
 import { busy } from '../capacity/backpressure.js';
 import type { Flight } from '../capacity/proposal-window.js';
+import type { LogIndex } from '../core/replication/log.js';
+import type { Proposal, ProposalRefusal, RequestId } from '../core/replication/messages.js';
 import { MAX_BATCH_COMMANDS } from '../limits/apply-load.js';
 import type { LinkSender, ProbeKind } from '../limits/link-window.js';
 import type { AppliedProposal, ProposalOutcome } from '../machine/replicated-state.js';
+import { bytesOf, COMMAND_FRAME_BYTES } from '../wire/codec.js';
 import { Callers } from './callers.js';
 import { type Delivery, forwardToLeader, LeaderRequests } from './leader-requests.js';
 import { type AppenderDeps, ProposalAppender } from './proposal-appender.js';

@@ -1,10 +1,10 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
-import type { LocalRead } from '../../core/raft/read-io.js';
-import type { LogIndex } from '../../core/replication/log.js';
-import type { ReadAnswer, RequestId } from '../../core/replication/messages.js';
 import { instantOf, type Timer } from '../../runtime/clock.js';
 import type { LoopHandle } from '../../runtime/step-loop.js';
+import type { LocalRead } from '../core/raft/read-io.js';
+import type { LogIndex } from '../core/replication/log.js';
+import type { ReadAnswer, RequestId } from '../core/replication/messages.js';
 import { Callers } from './callers.js';
 import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
 

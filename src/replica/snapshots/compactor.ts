@@ -1,7 +1,8 @@
 import type { NodeId } from '../../base/names.js';
-import type { ReplicaComparison } from '../../core/raft/comparison.js';
-import { BACKOFF_MS } from '../../core/raft/snapshots/snapshot-io.js';
-import type { CopySize } from '../../core/replication/cleaning.js';
+import { within } from '../../runtime/timeouts.js';
+import type { ReplicaComparison } from '../core/raft/comparison.js';
+import { BACKOFF_MS } from '../core/raft/snapshots/snapshot-io.js';
+import type { CopySize } from '../core/replication/cleaning.js';
 import {
   type CompactionAction,
   type CompactionReason,
@@ -10,10 +11,9 @@ import {
   mustBackOff,
   nextAction,
   type Retention,
-} from '../../core/replication/compaction-plan.js';
-import { within } from '../../runtime/timeouts.js';
-import type { LogVolume } from '../../storage/segments/log-storage.js';
+} from '../core/replication/compaction-plan.js';
 import { toGraftError } from '../log/replica-log.js';
+import type { LogVolume } from '../storage/log-storage.js';
 import { type CatchingUp, followersOf, type SnapshotDeps, SnapshotTaker } from './snapshots.js';
 
 export interface CompactorDeps extends SnapshotDeps {

@@ -1,8 +1,8 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
 import { diagnose, diagnosisOf } from '../../base/remedies.js';
-import type { LogIndex } from '../../core/replication/log.js';
 import { instantOf } from '../../runtime/clock.js';
+import type { LogIndex } from '../core/replication/log.js';
 import type { Compactor } from './compactor.js';
 import type { SnapshotDeps } from './snapshots.js';
 

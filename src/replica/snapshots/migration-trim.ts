@@ -1,5 +1,5 @@
-import { removableUpTo } from '../../core/replication/compaction.js';
-import type { LogIndex } from '../../core/replication/log.js';
+import { removableUpTo } from '../core/replication/compaction.js';
+import type { LogIndex } from '../core/replication/log.js';
 import type { Compactor } from './compactor.js';
 import type { SnapshotDeps } from './snapshots.js';
 

@@ -1,9 +1,9 @@
-import type { ReceiverEvent, ReceiverTask } from '../../core/raft/snapshots/snapshot-io.js';
-import type { LogPosition } from '../../core/replication/log.js';
-import type { SnapshotReader, SnapshotWriter } from '../../storage/segments/log-storage.js';
-import { StateDigest } from '../../storage/segments/snapshot-format.js';
-import { votersIn } from '../../wire/replica/state-chunks.js';
+import type { ReceiverEvent, ReceiverTask } from '../core/raft/snapshots/snapshot-io.js';
+import type { LogPosition } from '../core/replication/log.js';
 import { toGraftError } from '../log/replica-log.js';
+import type { SnapshotReader, SnapshotWriter } from '../storage/log-storage.js';
+import { StateDigest } from '../storage/snapshot-format.js';
+import { votersIn } from '../wire/state-chunks.js';
 import type { SnapshotDeps } from './snapshots.js';
 
 /** Writes and restores a snapshot from the leader for `IncomingSnapshots`. What is left open, the log closes with itself. */

@@ -1,14 +1,14 @@
 import type { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
-import type { SenderEvent, SenderResult, SenderTask, SnapshotExtent } from '../../core/raft/snapshots/snapshot-io.js';
-import type { LogIndex } from '../../core/replication/log.js';
-import type { PartToSend } from '../../core/replication/snapshot-transfer.js';
-import type { SnapshotReader } from '../../storage/segments/log-storage.js';
-import { StateDigest } from '../../storage/segments/snapshot-format.js';
+import type { SenderEvent, SenderResult, SenderTask, SnapshotExtent } from '../core/raft/snapshots/snapshot-io.js';
+import type { LogIndex } from '../core/replication/log.js';
+import type { PartToSend } from '../core/replication/snapshot-transfer.js';
 import type { TransferPermit } from '../limits/transfer-permits.js';
 import { toGraftError } from '../log/replica-log.js';
 import type { SendableSnapshot } from '../machine/persistence.js';
 import type { ReplicaConditions } from '../policy.js';
+import type { SnapshotReader } from '../storage/log-storage.js';
+import { StateDigest } from '../storage/snapshot-format.js';
 import type { CatchingUp, SnapshotDeps } from './snapshots.js';
 
 export interface SenderDeps extends SnapshotDeps {

@@ -1,19 +1,18 @@
 import { GraftError } from '../../base/errors.js';
 import type { NodeId } from '../../base/names.js';
-import type { RaftGroup } from '../../core/raft/raft-group.js';
-import type { PostedRaftInput } from '../../core/raft/raft-io.js';
-import { removableUpTo } from '../../core/replication/compaction.js';
+import type { Clock } from '../../runtime/clock.js';
+import type { LoopHandle } from '../../runtime/step-loop.js';
+import type { RaftGroup } from '../core/raft/raft-group.js';
+import type { PostedRaftInput } from '../core/raft/raft-io.js';
+import { removableUpTo } from '../core/replication/compaction.js';
 import {
   type FollowerPosition,
   lastUnwanted,
   type Retention,
   type RetentionFacts,
   retainedAfter,
-} from '../../core/replication/compaction-plan.js';
-import type { LogIndex } from '../../core/replication/log.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { LoopHandle } from '../../runtime/step-loop.js';
-import { writeSnapshot } from '../../storage/segments/snapshot-streams.js';
+} from '../core/replication/compaction-plan.js';
+import type { LogIndex } from '../core/replication/log.js';
 import type { ReplicaLimits } from '../limits/limits.js';
 import type { ReplicaLog } from '../log/replica-log.js';
 import type { ApplyQueue } from '../machine/apply-queue.js';
@@ -21,9 +20,10 @@ import type { Persistence } from '../machine/persistence.js';
 import type { ReplicatedState } from '../machine/replicated-state.js';
 import { encodeState } from '../machine/state-stream.js';
 import type { ReplicaChannel } from '../peers/replica-channel.js';
+import { writeSnapshot } from '../storage/snapshot-streams.js';
 
 // Log compaction (docs/internals/replication.md, rule 28, snapshots): a replica takes its own snapshots. A leader sends its
-// newest one to followers that are far behind, and those install it (core/raft/snapshots).
+// newest one to followers that are far behind, and those install it (replica/core/raft/snapshots).
 
 export interface SnapshotDeps {
   readonly clock: Clock;

@@ -1,7 +1,7 @@
 import { parseClusterName, parseNodeId } from '../../base/names.js';
-import type { CleaningLimits } from '../../storage/shared/cleaner.js';
-import type { HostStorage, HostStoragePorts, SharedLog } from '../../storage/shared/host-storage.js';
-import { SegmentedSharedLog } from '../../storage/shared/shared-log.js';
+import type { CleaningLimits } from '../../host/storage/cleaner.js';
+import type { HostStorage, HostStoragePorts, SharedLog } from '../../host/storage/host-storage.js';
+import { SegmentedSharedLog } from '../../host/storage/shared-log.js';
 import { inMicrotask } from '../clock/simulated-clock.js';
 import { SIMULATED_SEGMENT_BYTES, type SimulatedLogStorageOptions, SimulatedStorage } from './simulated-log-storage.js';
 

@@ -1,7 +1,7 @@
 import type { Rng } from '../../base/random.js';
+import type { LogOwner, LogPorts, LogStorage, StoredLog } from '../../replica/storage/log-storage.js';
+import { SegmentedLog } from '../../replica/storage/segmented-log.js';
 import type { SegmentFileSystem } from '../../storage/files/file-system.js';
-import type { LogOwner, LogPorts, LogStorage, StoredLog } from '../../storage/segments/log-storage.js';
-import { SegmentedLog } from '../../storage/segments/segmented-log.js';
 import { type Passage, SimulatedDisk } from './simulated-disk.js';
 import { never } from './write-faults.js';
 

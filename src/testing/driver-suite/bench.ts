@@ -3,9 +3,9 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import type { GraftError } from '../../base/errors.js';
 import type { Message, MessageKind } from '../../base/messages.js';
 import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../../base/names.js';
+import type { DriverContext, DriverPeer, NodeControls, RpcDriver } from '../../election/rpc-driver.js';
 import { deferred } from '../../runtime/deferred.js';
 import type { Inquirer } from '../../transport/control/inquirer.js';
-import type { DriverContext, DriverPeer, NodeControls, RpcDriver } from '../../transport/rpc-driver.js';
 import { describeDifferences, isSame, roundOf, route } from './samples.js';
 
 /** The time after which a message is sent again, in milliseconds. Only drivers that may lose messages need it. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert';
 import type { NodeId } from '../../base/names.js';
+import type { DriverPeer, RpcDriver } from '../../election/rpc-driver.js';
 import type { Channel, ChannelDriver } from '../../transport/channel-driver.js';
 import type { PeerChannel, PeerChannelDriver } from '../../transport/peer-channel-driver.js';
-import type { DriverPeer, RpcDriver } from '../../transport/rpc-driver.js';
 import type { Bench, DriverCase, RecordingPeer } from './bench.js';
 import { patternOf } from './samples.js';
 

@@ -2,9 +2,9 @@ import assert from 'node:assert';
 import { GraftError } from '../../base/errors.js';
 import { type JsonObject, parseJsonObject } from '../../base/json.js';
 import type { NodeId } from '../../base/names.js';
+import type { AdminReply, NodeControls } from '../../election/rpc-driver.js';
 import { type AdminMessage, decodeAdminResponse, encodeAdminRequest } from '../../transport/control/admin.js';
 import type { Inquirer, Question } from '../../transport/control/inquirer.js';
-import type { AdminReply, NodeControls } from '../../transport/rpc-driver.js';
 import type { Bench, DriverCase, RecordingPeer } from './bench.js';
 import { patternOf } from './samples.js';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert';
-import type { SnapshotReader } from '../../storage/segments/log-storage.js';
-import { snapshotStreamsOf, withSnapshot, writeSnapshot } from '../../storage/segments/snapshot-streams.js';
+import type { SnapshotReader } from '../../replica/storage/log-storage.js';
+import { snapshotStreamsOf, withSnapshot, writeSnapshot } from '../../replica/storage/snapshot-streams.js';
 import { seededRng } from '../random.js';
 import { LogUser, type StorageCase } from './bench.js';
 

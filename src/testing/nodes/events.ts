@@ -1,6 +1,6 @@
 import type { Message } from '../../base/messages.js';
 import type { State } from '../../base/states.js';
-import type { DurableState } from '../../storage/vote-file/term-log.js';
+import type { DurableState } from '../../election/storage/term-log.js';
 import type { HearerOf, InvariantOf } from '../engine/monitor.js';
 import { describeCommonEvent } from '../engine/report.js';
 import type { EngineEvent } from '../engine/simulation.js';

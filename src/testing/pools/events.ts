@@ -1,10 +1,10 @@
-import type { JournalId, Session } from '../../core/pool/ids.js';
-import type { LossReason } from '../../core/pool/member-io.js';
-import type { PoolMessage } from '../../core/pool/messages.js';
-import type { VoterStatus } from '../../core/pool/status.js';
-import type { VoterDurableState } from '../../core/pool/voter/journal.js';
+import type { JournalId, Session } from '../../pool/core/ids.js';
+import type { LossReason } from '../../pool/core/member-io.js';
+import type { PoolMessage } from '../../pool/core/messages.js';
+import type { VoterStatus } from '../../pool/core/status.js';
+import type { VoterDurableState } from '../../pool/core/voter/journal.js';
 import type { MembershipStatus } from '../../pool/member/status.js';
-import type { ControlMessage } from '../../wire/pool/codec.js';
+import type { ControlMessage } from '../../pool/wire/codec.js';
 import type { HearerOf, InvariantOf } from '../engine/monitor.js';
 import type { EngineEvent } from '../engine/simulation.js';
 import type { PoolFault, PoolPlan, VoterChange } from './plan.js';

@@ -1,19 +1,19 @@
 import { parseNodeId } from '../../base/names.js';
 import type { Rng } from '../../base/random.js';
-import type { JournalId, Session } from '../../core/pool/ids.js';
-import type { VoterStatus } from '../../core/pool/status.js';
-import { VoterDurableState } from '../../core/pool/voter/journal.js';
+import type { JournalId, Session } from '../../pool/core/ids.js';
+import type { VoterStatus } from '../../pool/core/status.js';
+import { VoterDurableState } from '../../pool/core/voter/journal.js';
 import { Pool } from '../../pool/member/pool.js';
 import type { MembershipStatus } from '../../pool/member/status.js';
-import { Voter } from '../../pool/voter/voter.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { LogFileSystem } from '../../storage/files/file-system.js';
 import {
   DirectoryJournal,
   decodeJournal,
   encodeEverything,
   type JournalLocation,
-} from '../../storage/journal/directory-journal.js';
+} from '../../pool/storage/directory-journal.js';
+import { Voter } from '../../pool/voter/voter.js';
+import type { Clock } from '../../runtime/clock.js';
+import type { LogFileSystem } from '../../storage/files/file-system.js';
 import { encodeBatchFile } from '../../storage/wal/batch-file.js';
 import { SimulatedDisk } from '../disk/simulated-disk.js';
 import { DiskMachine, Machine, type MachineDeps, type SimulatedProcess } from '../engine/machine.js';

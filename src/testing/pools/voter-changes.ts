@@ -1,9 +1,9 @@
 import { parseNodeId } from '../../base/names.js';
-import { ListChange } from '../../core/pool/reconfiguration/list-change.js';
 import { AMONG_VOTERS } from '../../pool/channel.js';
+import { ListChange } from '../../pool/core/reconfiguration/list-change.js';
+import { decodePoolMessage, encodePoolMessage } from '../../pool/wire/codec.js';
 import { drawIncarnation } from '../../runtime/process-identity.js';
 import type { Channel } from '../../transport/channel-driver.js';
-import { decodePoolMessage, encodePoolMessage } from '../../wire/pool/codec.js';
 import type { CommonFault } from '../engine/plan.js';
 import { openMemoryChannel } from '../network/memory-channel.js';
 import { derivedRng } from '../random.js';

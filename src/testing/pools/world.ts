@@ -1,9 +1,9 @@
 import { AssertionError } from 'node:assert';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
-import type { PoolMessage } from '../../core/pool/messages.js';
+import type { PoolMessage } from '../../pool/core/messages.js';
 import type { Pool } from '../../pool/member/pool.js';
 import type { Voter } from '../../pool/voter/voter.js';
-import { type ControlMessage, decodePoolMessage } from '../../wire/pool/codec.js';
+import { type ControlMessage, decodePoolMessage } from '../../pool/wire/codec.js';
 import { DEFAULT_LIMIT_MS } from '../clock/simulated-clock.js';
 import type { EndOfFault } from '../engine/fault-injector.js';
 import type { Whom } from '../engine/plan.js';

@@ -1,7 +1,7 @@
 import type { Rng } from '../../base/random.js';
 import type { ReplicationOptions } from '../../replica/options.js';
+import type { LogStorage } from '../../replica/storage/log-storage.js';
 import { timePassed } from '../../runtime/timeouts.js';
-import type { LogStorage } from '../../storage/segments/log-storage.js';
 import type { CoverageCondition } from '../engine/coverage.js';
 import type { EndOfFault } from '../engine/fault-injector.js';
 import type { InvariantLabel, InvariantOf, Observers } from '../engine/monitor.js';

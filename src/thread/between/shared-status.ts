@@ -2,7 +2,7 @@ import type { Instant } from '../../base/instants.js';
 import type { LeaseEnd } from '../../base/lease.js';
 import type { Term } from '../../base/messages.js';
 import type { State } from '../../base/states.js';
-import type { Elector } from '../../core/election/elector.js';
+import type { Elector } from '../../election/core/elector.js';
 import { type Clock, systemClock } from '../../runtime/clock.js';
 import {
   type ClockComparison,

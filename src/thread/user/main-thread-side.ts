@@ -7,17 +7,17 @@ import type { Term } from '../../base/messages.js';
 import { isNodeId, type NodeId } from '../../base/names.js';
 import type { StateChange } from '../../base/node-events.js';
 import type { State } from '../../base/states.js';
-import type { Settings } from '../../core/election/options.js';
-import { NOTHING_MEASURED } from '../../core/tuning/measured.js';
-import { type NodeBackend, type ServedSchedules, triggerServed } from '../../node/election-node.js';
-import { NodeReporter } from '../../node/node-reporter.js';
-import { type NodeStatus, StatusView } from '../../node/status.js';
+import type { Settings } from '../../election/core/options.js';
+import { NOTHING_MEASURED } from '../../election/core/tuning/measured.js';
+import { type NodeBackend, type ServedSchedules, triggerServed } from '../../election/node/election-node.js';
+import { NodeReporter } from '../../election/node/node-reporter.js';
+import { type NodeStatus, StatusView } from '../../election/node/status.js';
 import { DeadlineTimer } from '../../runtime/deadline-timer.js';
 import { deferred } from '../../runtime/deferred.js';
 import { ownLocation } from '../../runtime/process-identity.js';
-import { toTriggerOutcome } from '../../runtime/schedule/remote-trigger.js';
 import { within } from '../../runtime/timeouts.js';
 import { LeaderTasks } from '../../runtime/work/leader-tasks.js';
+import { toTriggerOutcome } from '../../schedule/remote-trigger.js';
 import {
   type NodeCall,
   type Position,

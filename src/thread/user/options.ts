@@ -17,7 +17,7 @@ import {
   missingLog,
   type NodeOptions,
   parseCommonOptions,
-} from '../../node/options.js';
+} from '../../election/node/options.js';
 import type { ModuleDescription, RpcDescription } from '../between/messages.js';
 
 /** How unresponsive the user's thread may be, in milliseconds. */

@@ -1,5 +1,5 @@
 import { notConstructible } from '../../base/options.js';
-import { type ElectionNode, NodeApi } from '../../node/election-node.js';
+import { type ElectionNode, NodeApi } from '../../election/node/election-node.js';
 import { MainThreadSide } from './main-thread-side.js';
 import { parseThreadedOptions, type ThreadedNodeOptions } from './options.js';
 

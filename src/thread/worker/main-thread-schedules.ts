@@ -1,9 +1,9 @@
 import { GraftError } from '../../base/errors.js';
-import type { ScheduleStatus } from '../../base/schedule.js';
-import type { TriggerOutcome } from '../../base/trigger.js';
-import type { ServedSchedules } from '../../node/election-node.js';
-import { fromTriggerOutcome } from '../../runtime/schedule/remote-trigger.js';
-import type { TriggerOptions } from '../../runtime/schedule/schedules.js';
+import type { ServedSchedules } from '../../election/node/election-node.js';
+import type { ScheduleStatus } from '../../schedule/core/schedule.js';
+import type { TriggerOutcome } from '../../schedule/core/trigger.js';
+import { fromTriggerOutcome } from '../../schedule/remote-trigger.js';
+import type { TriggerOptions } from '../../schedule/schedules.js';
 import type { WorkerOutbox } from './main-thread-link.js';
 
 const MAX_PENDING = 64;

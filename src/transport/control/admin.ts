@@ -8,7 +8,7 @@
 import { randomUUID } from 'node:crypto';
 import { causeText, GraftError } from '../../base/errors.js';
 import { isRecord, type JsonObject, parseJsonObject } from '../../base/json.js';
-import type { AdminReply, DriverContext } from '../rpc-driver.js';
+import type { AdminReply, DriverContext } from '../../election/rpc-driver.js';
 import { CONTROL_VERSION } from './protocol.js';
 import { ReplyStream, STREAM_IDLE_MS, STREAM_WINDOW_PARTS } from './reply-stream.js';
 

@@ -1,5 +1,5 @@
 import { checkOptions, type OptionGroup, type OptionTable, oneOf } from '../../base/options.js';
-import type { DriverContext } from '../rpc-driver.js';
+import type { DriverContext } from '../../election/rpc-driver.js';
 import { AdminServer } from './admin.js';
 import { type QuestionKind, respond } from './protocol.js';
 

@@ -14,7 +14,6 @@ import {
 } from '../../base/json.js';
 import { type ClusterName, isNodeId, MAX_NAME_LENGTH, type NodeId } from '../../base/names.js';
 import { sanitizeRemoteText } from '../../base/printable.js';
-import type { ScheduleStatus } from '../../base/schedule.js';
 import {
   GROUP_PROBLEMS,
   type GroupsStatus,
@@ -30,8 +29,9 @@ import {
   type WorkState,
 } from '../../base/states.js';
 import type { Timings } from '../../base/timings.js';
-import type { Measured, MeasuredWithLosses, Spread } from '../../core/tuning/measured.js';
-import { type ListedSchedules, readListedSchedules } from '../../wire/schedule-json.js';
+import type { Measured, MeasuredWithLosses, Spread } from '../../election/core/tuning/measured.js';
+import type { ScheduleStatus } from '../../schedule/core/schedule.js';
+import { type ListedSchedules, readListedSchedules } from '../../schedule/schedule-json.js';
 import type { Arrival } from './inquirer.js';
 import { CONTROL_ERRORS, CONTROL_VERSION, type ControlError } from './protocol.js';
 

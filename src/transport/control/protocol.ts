@@ -2,10 +2,10 @@
 import { causeText, GraftError } from '../../base/errors.js';
 import { parseJsonObject } from '../../base/json.js';
 import { type ClusterName, describe, isNodeId, type NodeId } from '../../base/names.js';
-import type { TriggerOutcome, TriggerRequest } from '../../base/trigger.js';
-import { toTriggerOutcome } from '../../runtime/schedule/remote-trigger.js';
-import { fitSchedules, jsonBytes } from '../../wire/schedule-json.js';
-import type { NodeControls } from '../rpc-driver.js';
+import type { NodeControls } from '../../election/rpc-driver.js';
+import type { TriggerOutcome, TriggerRequest } from '../../schedule/core/trigger.js';
+import { toTriggerOutcome } from '../../schedule/remote-trigger.js';
+import { fitSchedules, jsonBytes } from '../../schedule/schedule-json.js';
 import { decodeTriggerBody } from './trigger-request.js';
 
 /** Fields may be added within a version, but their meaning never changes. */

@@ -5,7 +5,7 @@
 
 import { parseJsonObject } from '../../base/json.js';
 import type { NodeId } from '../../base/names.js';
-import { readTriggerRequest, type TriggerRequest } from '../../base/trigger.js';
+import { readTriggerRequest, type TriggerRequest } from '../../schedule/core/trigger.js';
 
 export function encodeTriggerTarget({ schedule, term, id }: TriggerRequest): NodeId {
   return `trigger:${schedule}:${term}:${id}` as NodeId;

@@ -4,7 +4,6 @@ import { parseJsonObject } from '../../base/json.js';
 import { describe } from '../../base/names.js';
 import { printable } from '../../base/printable.js';
 import { onAbort } from '../../runtime/timeouts.js';
-import { type RawReport, readReport, writeAdminRequest, writeStepDownRequest } from '../../wire/peer/peer.pb.js';
 import { readPayload } from '../../wire/protobuf.js';
 import { STREAM_WINDOW_PARTS } from '../control/reply-stream.js';
 import { GRPC, parseUrl } from '../peers/addresses.js';
@@ -16,6 +15,7 @@ import {
   PeerInquirer,
 } from '../peers/peer-inquirer.js';
 import { type GrpcCall, GrpcConnection } from './connection.js';
+import { type RawReport, readReport, writeAdminRequest, writeStepDownRequest } from './peer.pb.js';
 import { type CallEnd, encodeWith, type GrpcStatus, NOT_MOUNTED, rejectionIn } from './protocol.js';
 
 export interface GrpcInquirerOptions extends CredentialOptions {

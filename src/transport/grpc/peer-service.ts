@@ -1,7 +1,6 @@
 import type { PeerCertificate } from 'node:tls';
 import { causeText, GraftError } from '../../base/errors.js';
 import { describe, isNodeId, type NodeId } from '../../base/names.js';
-import * as wire from '../../wire/peer/peer.pb.js';
 import { readPayload, type WireReader } from '../../wire/protobuf.js';
 import { decodeAdminResponse } from '../control/admin.js';
 import { respond } from '../control/protocol.js';
@@ -17,6 +16,7 @@ import type { ServedNode } from '../peers/local-node.js';
 import { channelNameIn } from '../peers/open-channels.js';
 import type { GrpcLinks, GrpcNode } from './grpc-links.js';
 import type { GrpcServerLike } from './import-grpc.js';
+import * as wire from './peer.pb.js';
 import {
   ELECTION_CHANNEL,
   encodeWith,

@@ -1,4 +1,3 @@
-import { writePacket } from '../../wire/peer/peer.pb.js';
 import { wireNameOf } from '../peers/open-channels.js';
 import type { Peer } from '../peers/peer-table.js';
 import {
@@ -9,6 +8,7 @@ import {
   type QueuedMessage,
 } from '../peers/queues.js';
 import { PacketWriter } from './packet-writer.js';
+import { writePacket } from './peer.pb.js';
 import { ELECTION_CHANNEL, EMPTY_PACKET, encodeWith, payloadPacket, REPLICA_CHANNEL } from './protocol.js';
 import { type Subscriber, Subscription } from './subscription.js';
 

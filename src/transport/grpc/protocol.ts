@@ -3,8 +3,8 @@
 import { parseJsonObject } from '../../base/json.js';
 import { describe } from '../../base/names.js';
 import { printable } from '../../base/printable.js';
-import { writePacket } from '../../wire/peer/peer.pb.js';
 import { WireWriter } from '../../wire/protobuf.js';
+import { writePacket } from './peer.pb.js';
 
 export const SERVICE = 'graft.peer.Peer';
 export type GrpcMethod = 'Listen' | 'Send' | 'Status' | 'StepDown' | 'Admin';

@@ -1,7 +1,6 @@
 import { BackOff } from '../../base/backoff.js';
 import type { NodeId } from '../../base/names.js';
 import { pause, TimeLimit } from '../../runtime/timeouts.js';
-import { type RawPacket, readPacket, writeListenRequest } from '../../wire/peer/peer.pb.js';
 import { readPayload } from '../../wire/protobuf.js';
 import { GRPC } from '../peers/addresses.js';
 import type { RemoteEnd } from '../peers/authentication.js';
@@ -9,6 +8,7 @@ import { channelNameIn } from '../peers/open-channels.js';
 import { isRefusedConnection, PeerHealth, type PeerObserver } from '../peers/peer-health.js';
 import type { Peer } from '../peers/peer-table.js';
 import type { GrpcConnection } from './connection.js';
+import { type RawPacket, readPacket, writeListenRequest } from './peer.pb.js';
 import { ELECTION_CHANNEL, encodeWith, explainEnd, rejectionIn, SERVICE } from './protocol.js';
 
 /** A stream is given up after this many ticks of a second without data. Ticks do not count while this process is blocked. */

@@ -1,13 +1,13 @@
 import type { GraftError } from '../../base/errors.js';
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import { describe, type NodeId } from '../../base/names.js';
+import type { DriverContext } from '../../election/rpc-driver.js';
 import { TimeLimit, untilAborted } from '../../runtime/timeouts.js';
 import { HandshakeBackoff } from '../peers/handshake-backoff.js';
 import { type JoinReply, JoinTargets } from '../peers/join-targets.js';
 import type { PeerObserver } from '../peers/peer-health.js';
 import type { PeerLinks, PeerTable } from '../peers/peer-table.js';
 import type { ChannelCounts, PeerCounts } from '../peers/queues.js';
-import type { DriverContext } from '../rpc-driver.js';
 import { ChannelLink } from './channel-link.js';
 import { type HttpClientDeps, PeerConnections } from './peer-connections.js';
 import { CONNECTIONS, type EncodedMessage, PeerLink, TIMEOUTS_UNTIL_ABORT } from './peer-link.js';

@@ -2,7 +2,7 @@ import { GraftError } from '../../base/errors.js';
 import { isRecord, type JsonObject } from '../../base/json.js';
 import type { Message, MessageKind, Term } from '../../base/messages.js';
 import { describe, type NodeId } from '../../base/names.js';
-import { MAX_PAYLOAD_BYTES } from '../../wire/election/codec.js';
+import { MAX_PAYLOAD_BYTES } from '../../election/wire/codec.js';
 import { readId, readInteger, readPriority, readTerm, refuse } from '../../wire/fields.js';
 
 /** Enough for the longest protobuf body with its position in base64. */

@@ -1,10 +1,10 @@
 import { Socket } from 'node:net';
 import type { NodeId } from '../../base/names.js';
+import type { DriverContext } from '../../election/rpc-driver.js';
 import { TimeLimit } from '../../runtime/timeouts.js';
 import { headersTo, identityCheck } from '../peers/authentication.js';
 import { authorization, type Credentials } from '../peers/credentials.js';
 import type { Peer, PeerTable } from '../peers/peer-table.js';
-import type { DriverContext } from '../rpc-driver.js';
 import type { HttpPoolLike, HttpRequestController, HttpRequestLike, UndiciLike } from './import-undici.js';
 import type { HttpSettings } from './options.js';
 import { MAX_HEADER_BYTES, REJECTION_STATUS, STREAM_HEADER, STREAM_OFFER, STREAM_SPAN_HEADER } from './protocol.js';

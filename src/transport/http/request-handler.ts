@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { causeText, GraftError } from '../../base/errors.js';
 import { type Message, type MessageKind, senderOf } from '../../base/messages.js';
 import { describe, isNodeId, type NodeId } from '../../base/names.js';
-import { decodeMessage, MAX_PAYLOAD_BYTES } from '../../wire/election/codec.js';
+import { decodeMessage, MAX_PAYLOAD_BYTES } from '../../election/wire/codec.js';
 import { MAX_ADMIN_REQUEST_BYTES, MAX_PENDING_READS } from '../control/admin.js';
 import { MAX_QUESTION_BYTES, respond } from '../control/protocol.js';
 import {

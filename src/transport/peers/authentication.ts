@@ -2,7 +2,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
 import { describe, isNodeId, type NodeId } from '../../base/names.js';
-import type { DriverContext } from '../rpc-driver.js';
+import type { DriverContext } from '../../election/rpc-driver.js';
 import { isLoopback } from './addresses.js';
 import {
   type Credentials,

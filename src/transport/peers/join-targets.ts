@@ -1,5 +1,5 @@
 import { GraftError } from '../../base/errors.js';
-import type { DriverContext } from '../rpc-driver.js';
+import type { DriverContext } from '../../election/rpc-driver.js';
 import { resolveTarget } from './addresses.js';
 import type { PeerSettings } from './options.js';
 import { PeerHealth, type PeerObserver } from './peer-health.js';

@@ -2,8 +2,8 @@
 // nothing else: a request names its receiver, and any other node rejects it.
 import { GraftError } from '../../base/errors.js';
 import { describe, type NodeId } from '../../base/names.js';
+import type { DriverPeer } from '../../election/rpc-driver.js';
 import { NameResolver } from '../name-resolver.js';
-import type { DriverPeer } from '../rpc-driver.js';
 import { type AddressPolicy, parseAddress } from './addresses.js';
 import { HandshakeBackoff } from './handshake-backoff.js';
 

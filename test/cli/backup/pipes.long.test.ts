@@ -2,7 +2,7 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { open, readdir, readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { verifySnapshot } from '../../../src/host/index.js';
+import { verifySnapshot } from '../../../src/replica/index.js';
 import { compiledSourceDir } from '../../support/compiled.js';
 import { BARE_ENV, GraftProcess } from '../graft-process.js';
 import { servedMap } from './stage.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { graftHere } from '../graft-here.js';

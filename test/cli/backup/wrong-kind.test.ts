@@ -2,7 +2,7 @@
 import { readdir, readFile, truncate } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { BackupDirectory } from '../../../src/host/backup/backup-directory.js';
-import { verifySnapshot } from '../../../src/host/index.js';
+import { verifySnapshot } from '../../../src/replica/index.js';
 import { SAMPLES_D0B6A89, UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
 import { graftHere } from '../graft-here.js';
 

@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { forceNewCluster, ReplicaHost } from '../../../src/host/index.js';
+import { forceNewCluster, ReplicaHost } from '../../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { STEADY } from '../../client/inquirers.js';
 import { scratchDirectory } from '../../storage/scratch.js';

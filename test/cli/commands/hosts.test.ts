@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import * as prom from 'prom-client';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ReplicaHost, ReplicatedMap } from '../../../src/host/index.js';
 import { NodeMetrics } from '../../../src/metrics/index.js';
+import { ReplicaHost, ReplicatedMap } from '../../../src/replica/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { STEADY } from '../../client/inquirers.js';
 import { scratchDirectory } from '../../storage/scratch.js';

@@ -3,11 +3,11 @@ import { execFileSync } from 'node:child_process';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
+import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.js';
 import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
 import { FIXTURES } from '../../compatibility/stored-data-fixtures.js';
+import { BLOCK, flip, killedLog, owner } from '../../replica/storage/killed-log.js';
 import { scratchDirectory } from '../../storage/scratch.js';
-import { BLOCK, flip, killedLog, owner } from '../../storage/segments/killed-log.js';
 import { graftHere } from '../graft-here.js';
 
 test('shows whose log it is, its entries and its snapshot, and that all is whole', async () => {

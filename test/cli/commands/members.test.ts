@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { STEADY } from '../../client/inquirers.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { progressNotes } from '../../../src/cli/commands/recovery.js';
 import { downloadSnapshot } from '../../../src/client/backups.js';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { SAMPLES, UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
 import { graftHere } from '../graft-here.js';

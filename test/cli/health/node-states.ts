@@ -8,7 +8,7 @@ import { SHOWN_AS } from '../../../src/cli/text/verdict-text.js';
 import { Round } from '../../../src/client/cluster-status.js';
 import { clusterVerdict } from '../../../src/client/cluster-verdict.js';
 import { STALL_MS, StallWatch } from '../../../src/client/problems.js';
-import { NOTHING_MEASURED } from '../../../src/core/tuning/measured.js';
+import { NOTHING_MEASURED } from '../../../src/election/core/tuning/measured.js';
 import { NodeMetrics } from '../../../src/metrics/index.js';
 import { readArrival } from '../../../src/transport/control/node-report.js';
 import type { HealthState } from './table.js';

@@ -5,11 +5,11 @@ import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js'
 import { exitCodeOf } from '../../../src/cli/exit.js';
 import { SHOWN_AS } from '../../../src/cli/text/verdict-text.js';
 import { PoolMetrics } from '../../../src/metrics/index.js';
+import { JETSTREAM_WORDS } from '../../../src/pool/buckets/jetstream/jetstream-words.js';
+import { readBucketServers } from '../../../src/pool/buckets/jetstream/stream-settings.js';
 import { overviewOf, overviewOfMembers } from '../../../src/pool/client/pool-overview.js';
 import { poolVerdict } from '../../../src/pool/client/pool-verdict.js';
 import { ReportBuilder } from '../../../src/pool/voter/reports.js';
-import { JETSTREAM_WORDS } from '../../../src/transport/nats/jetstream/jetstream-words.js';
-import { readBucketServers } from '../../../src/transport/nats/jetstream/stream-settings.js';
 import type { HealthState } from './table.js';
 
 const THREE = ['v1', 'v2', 'v3'];

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
 import { GuardProcess } from '../../../src/cli/run/guard/guard-process.js';
 import { Supervisor } from '../../../src/cli/run/supervisor.js';
-import { RunInterrupted } from '../../../src/runtime/schedule/options.js';
+import { RunInterrupted } from '../../../src/schedule/options.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
 import { runsAll } from '../../support/rounds.js';
 import { graftHere } from '../graft-here.js';

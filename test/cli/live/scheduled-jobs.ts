@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest';
 import type { Node, ScheduleStore } from '../../../src/index.js';
-import { every } from '../../runtime/schedule/stage.js';
+import { every } from '../../schedule/stage.js';
 
 const MILLENNIUM = every(1_000 * 365 * 86_400);
 

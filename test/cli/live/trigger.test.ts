@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
-import { ReplicatedMap } from '../../../src/host/index.js';
 import { MemoryLog, Node } from '../../../src/index.js';
 import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';

@@ -7,7 +7,7 @@ import { Output } from '../../../src/cli/output/output.js';
 import { Terminal } from '../../../src/cli/output/terminal.js';
 import { terminalLogger } from '../../../src/cli/output/terminal-logger.js';
 import { RunLog } from '../../../src/cli/run/run-log.js';
-import { EventLoopDelay } from '../../../src/node/event-loop-delay.js';
+import { EventLoopDelay } from '../../../src/election/node/event-loop-delay.js';
 import { describeBlock } from '../../../src/pool/member/member.js';
 import { lineWriter } from '../../../src/runtime/logger.js';
 import { Reporter } from '../../../src/runtime/reporter.js';

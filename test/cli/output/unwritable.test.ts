@@ -5,7 +5,7 @@ import { PassThrough, Writable } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
 import { Output } from '../../../src/cli/output/output.js';
 import { runProgram } from '../../../src/cli/program.js';
-import { ReplicaHost } from '../../../src/host/index.js';
+import { ReplicaHost } from '../../../src/replica/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { HttpCluster } from '../../transport/http/http-cluster.js';

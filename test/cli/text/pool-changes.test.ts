@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
 import { MAX_ERROR_LENGTH } from '../../../src/base/printable.js';
 import { PoolChanges } from '../../../src/cli/text/pool-changes.js';
-import { parseElectionName } from '../../../src/core/pool/ids.js';
 import { overviewOf } from '../../../src/pool/client/pool-overview.js';
-import type { PoolReport } from '../../../src/wire/pool/codec.js';
+import { parseElectionName } from '../../../src/pool/core/ids.js';
+import type { PoolReport } from '../../../src/pool/wire/codec.js';
 import { seenSpread, voterReport } from '../pool-reports.js';
 
 /** 90 shards, of which `m2` leads those below `moved` and `m1` the rest. */

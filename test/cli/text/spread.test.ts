@@ -5,9 +5,9 @@ import { parseNodeId } from '../../../src/base/names.js';
 import { Output } from '../../../src/cli/output/output.js';
 import { Terminal } from '../../../src/cli/output/terminal.js';
 import { spreadLines } from '../../../src/cli/text/pool-text.js';
-import { parseElectionName, parsePoolName } from '../../../src/core/pool/ids.js';
 import { spreadsOf } from '../../../src/pool/client/spread-overview.js';
-import type { PoolReport } from '../../../src/wire/pool/codec.js';
+import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.js';
+import type { PoolReport } from '../../../src/pool/wire/codec.js';
 
 /** Makes the report of a voter that sees members `m1`, `m2` and so on lead so many shards. */
 function report(shards: number, led: readonly number[]): PoolReport {

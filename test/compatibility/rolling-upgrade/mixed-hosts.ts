@@ -1,7 +1,7 @@
 // Hosts of release 1.2 and of the current code in one cluster, in simulated time.
 import { createRequire } from 'node:module';
 import { builtRelease } from '../../../scripts/build/built-release.mjs';
-import { ReplicaHost } from '../../../src/host/index.js';
+import { ReplicaHost } from '../../../src/replica/index.js';
 import { MockRpcDriver, NodeClock, SimulatedHostStorage, seededRng } from '../../../src/testing/index.js';
 import { Hosts } from '../../host/hosts.js';
 

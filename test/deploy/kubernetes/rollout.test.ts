@@ -1,9 +1,9 @@
 /** docs/operations/deploying.md: what a rollout does to a cluster, pod by pod as Kubernetes does it. Rules 1, 3, 7, 9. */
 import { describe, expect, test } from 'vitest';
-import type { Node } from '../../../src/node/node.js';
-import type { TermLog } from '../../../src/storage/vote-file/term-log.js';
-import { MemoryLog } from '../../../src/storage/vote-file/term-log.js';
-import { type Member, Sim } from '../../node/sim.js';
+import type { Node } from '../../../src/election/node/node.js';
+import type { TermLog } from '../../../src/election/storage/term-log.js';
+import { MemoryLog } from '../../../src/election/storage/term-log.js';
+import { type Member, Sim } from '../../election/node/sim.js';
 
 /** How long a container takes to start. */
 const START_MS = 1500;

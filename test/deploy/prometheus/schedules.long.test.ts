@@ -2,9 +2,9 @@
 import * as prom from 'prom-client';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeMetrics, PoolMetrics } from '../../../src/metrics/index.js';
+import { SimulatedMaps } from '../../map/simulated-maps.js';
 import { PoolSim } from '../../pool/pool-sim.js';
-import { SimulatedMaps } from '../../replica/map/simulated-maps.js';
-import { EPOCH_MS, every, MemoryStore } from '../../runtime/schedule/stage.js';
+import { EPOCH_MS, every, MemoryStore } from '../../schedule/stage.js';
 import { readAlerts } from './files.js';
 import { isInstalled } from './prometheus-server.js';
 import { testRules } from './rule-tests.js';

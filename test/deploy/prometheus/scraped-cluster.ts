@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import * as prom from 'prom-client';
+import { Node } from '../../../src/election/node/node.js';
+import { MemoryLog } from '../../../src/election/storage/term-log.js';
 import { NodeMetrics } from '../../../src/metrics/node-metrics.js';
 import { PoolMetrics } from '../../../src/metrics/pool-metrics.js';
-import { Node } from '../../../src/node/node.js';
 import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.js';
-import { MemoryLog } from '../../../src/storage/vote-file/term-log.js';
 import { MemoryNetwork } from '../../../src/testing/network/memory-network.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
 import { type Samples, samplesOf } from '../../metrics/exposition.js';

@@ -52,7 +52,7 @@ const SUBJECTS: readonly (readonly [pages: RegExp, paths: readonly string[]])[] 
   [/glossary|reference\/(?:formats|grpc|http)/, ['proto']],
   [/reference\/formats/, ['src']],
   [/reference\/http/, ['src/transport/http/json-body.ts']],
-  [/reference\/nats/, ['src/transport/nats/jetstream/stream-settings.ts']],
+  [/reference\/nats/, ['src/pool/buckets/jetstream/stream-settings.ts']],
   [/reference\/cli/, ['src/host/operations/group-waits.ts', 'src/transport/control/group-description.ts']],
   [/operations\/health/, ['src/cli/text']],
   [/operations\/monitoring|reference\/metrics/, ['deploy/prometheus']],

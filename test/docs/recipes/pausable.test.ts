@@ -6,7 +6,7 @@ import { timePassed, untilAborted } from '../../../src/runtime/timeouts.js';
 import { readAlerts } from '../../deploy/prometheus/files.js';
 import { relianceOf } from '../../deploy/prometheus/promql.js';
 import { PoolSim, VOTERS } from '../../pool/pool-sim.js';
-import { EPOCH_MS, every, MemoryStore, secondOf } from '../../runtime/schedule/stage.js';
+import { EPOCH_MS, every, MemoryStore, secondOf } from '../../schedule/stage.js';
 import { readPage } from '../pages.js';
 import { listingOf } from './listing.js';
 

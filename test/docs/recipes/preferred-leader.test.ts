@@ -1,7 +1,7 @@
 // The listing "A preferred leader" on three real nodes, in simulated time. The preferred node is `a`.
 import { describe, expect, test } from 'vitest';
 import { World } from '../../../src/testing/index.js';
-import { every, MemoryStore } from '../../runtime/schedule/stage.js';
+import { every, MemoryStore } from '../../schedule/stage.js';
 import { readPage } from '../pages.js';
 import { listingOf } from './listing.js';
 

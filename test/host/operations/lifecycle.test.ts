@@ -1,6 +1,6 @@
 // When a host starts a local replica, when it leaves it stopped, and what waits for a removal (docs/internals/groups.md).
 import { describe, expect, test } from 'vitest';
-import { Replica, ReplicatedMap } from '../../../src/host/index.js';
+import { Replica, ReplicatedMap } from '../../../src/replica/index.js';
 import { Hosts } from '../hosts.js';
 import { eventually, expectPlan, FAILOVER_MS, outcomeOf, problemsOf, track, untilHealthy, write } from './scenarios.js';
 

@@ -1,6 +1,6 @@
 // A restore replaces a group only once it is readable and replicated (docs/internals/groups.md).
 import { describe, expect, test } from 'vitest';
-import { Replica, ReplicatedMap } from '../../../src/host/index.js';
+import { Replica, ReplicatedMap } from '../../../src/replica/index.js';
 import { variants } from '../../support/rounds.js';
 import { Hosts } from '../hosts.js';
 import {

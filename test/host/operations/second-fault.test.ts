@@ -1,7 +1,7 @@
 // Operations that meet a failed copy, another operation, or the closing of their host (docs/operations/recovery.md#hosts).
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { Hosts } from '../hosts.js';
 import { settle } from '../real-files.js';

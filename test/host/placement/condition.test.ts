@@ -1,9 +1,9 @@
 // Hosts that answer beats but do not work (docs/internals/groups.md, rules G33 and G34).
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
-import { Readiness } from '../../../src/core/host/readiness.js';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { Readiness } from '../../../src/host/core/readiness.js';
 import { HostMonitor } from '../../../src/host/operations/host-monitor.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { verdictOf } from '../../support/verdict.js';
 import { eventually } from '../operations/scenarios.js';
 import { REPAIR_AFTER_MS, ZonedHosts } from './clusters.js';

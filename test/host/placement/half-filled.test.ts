@@ -1,8 +1,8 @@
 // A recovery from a host whose replica was still catching up (docs/internals/groups.md, rule G19).
 import { afterEach, expect, test, vi } from 'vitest';
-import { SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
 import { checkGaps } from '../../../src/host/backup/force-new-cluster.js';
 import { recoverHost } from '../../../src/host/backup/host-recovery.js';
+import { SurvivingCopy } from '../../../src/host/core/surviving-copies.js';
 import { RecoveringLog } from '../../../src/replica/backup/recovering-log.js';
 import { ReplicaChannel } from '../../../src/replica/peers/replica-channel.js';
 import { backUp, errorWith, restoreAll } from './backups.js';

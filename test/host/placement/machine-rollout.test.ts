@@ -1,6 +1,6 @@
 // The order of docs/operations/hosts.md, "Upgrading your state machine", on five hosts with three copies.
 import { expect, test } from 'vitest';
-import { Replica } from '../../../src/host/index.js';
+import { Replica } from '../../../src/replica/index.js';
 import { Hosts } from '../hosts.js';
 
 const IDS = ['a', 'b', 'c', 'd', 'e'];

@@ -2,9 +2,9 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { HOST_FAULT } from '../../../src/base/host-vitals.js';
 import { Reconciler } from '../../../src/host/catalogue/reconciler.js';
-import { ReplicatedMap } from '../../../src/host/index.js';
 import { GroupCopy } from '../../../src/host/local/group-copy.js';
 import { HostMonitor } from '../../../src/host/operations/host-monitor.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { ReplicaControl } from '../../../src/replica/replica-control.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { Hosts } from '../hosts.js';

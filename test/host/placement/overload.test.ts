@@ -1,8 +1,8 @@
 // Moves must not overload the hosts, and a slow host must not cause more work (rules G17 and G23).
 import { expect, test } from 'vitest';
+import { decodeBundle } from '../../../src/host/wire/codec.js';
+import { decodeReplicaMessage } from '../../../src/replica/wire/codec.js';
 import { publishedIn } from '../../../src/testing/network/memory-channel.js';
-import { decodeBundle } from '../../../src/wire/host/codec.js';
-import { decodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { eventually } from '../operations/scenarios.js';
 import { ZonedHosts } from './clusters.js';
 import { Planner, REPAIR_AFTER_MS } from './planner.js';

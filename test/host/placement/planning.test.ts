@@ -1,9 +1,9 @@
 // docs/internals/groups.md, rules G22, G23 and G25, at sizes for which running the groups would take too long.
 import fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { PlacementPlan } from '../../../src/core/host/placement-plan.js';
-import { PlacementRules } from '../../../src/core/host/placement-rules.js';
 import { CatalogueMachine } from '../../../src/host/catalogue/catalogue-machine.js';
+import { PlacementPlan } from '../../../src/host/core/placement-plan.js';
+import { PlacementRules } from '../../../src/host/core/placement-rules.js';
 import { Planner, REPAIR_AFTER_MS } from './planner.js';
 
 afterEach(() => void vi.restoreAllMocks());

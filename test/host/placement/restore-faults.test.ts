@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { BackupDirectory } from '../../../src/host/backup/backup-directory.js';
 import { recoverHost } from '../../../src/host/backup/host-recovery.js';
 import { Catalogue } from '../../../src/host/catalogue/catalogue.js';
-import { Replica } from '../../../src/host/index.js';
+import { Replica } from '../../../src/replica/index.js';
 import { fileIn, Ledger } from '../../replica/persistent/ledger.js';
 import { backupOf, eventually } from '../operations/scenarios.js';
 import { backUp, backupOfGroups, errorWith, restoreAll, withFiles } from './backups.js';

@@ -1,9 +1,9 @@
 // No planned move fills a host (docs/internals/groups.md, rule G23, planned moves).
 import { afterEach, expect, test, vi } from 'vitest';
-import { HostRoom, NO_FOOTPRINT, summarizeSizes } from '../../../src/core/host/room.js';
 import { HostHeaps } from '../../../src/host/capacity/host-heaps.js';
-import { Replica, ReplicatedMap } from '../../../src/host/index.js';
+import { HostRoom, NO_FOOTPRINT, summarizeSizes } from '../../../src/host/core/room.js';
 import { HostMonitor } from '../../../src/host/operations/host-monitor.js';
+import { Replica, ReplicatedMap } from '../../../src/replica/index.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { seededRng } from '../../../src/testing/index.js';
 import { FiniteHostStorage } from '../../verification/simulation/hosts/finite-storage.js';

@@ -1,6 +1,6 @@
 // No change of members makes a quorum depend on a slow or failed disk (docs/internals/groups.md, rules G17 and G33).
 import { afterEach, expect, test, vi } from 'vitest';
-import { LeaderRules } from '../../../src/core/host/leader-rules.js';
+import { LeaderRules } from '../../../src/host/core/leader-rules.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import { ZonedHosts } from './clusters.js';
 

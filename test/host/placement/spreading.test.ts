@@ -1,7 +1,7 @@
 // docs/internals/groups.md, rule G22, choosing.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { CatalogueMachine } from '../../../src/host/catalogue/catalogue-machine.js';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { FAILOVER_MS, problemsOf } from '../operations/scenarios.js';
 import { ZonedHosts, zonesOf } from './clusters.js';
 

@@ -4,7 +4,7 @@ import { WriteCopies } from '../../../src/kv/client/kv-copies.js';
 import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.js';
 import { KvTransport } from '../../../src/kv/client/kv-transport.js';
 import { MAX_TRANSACTION_BYTES } from '../../../src/kv/protocol/kv-protocol.js';
-import { Receipts } from '../../../src/replica/map/receipts.js';
+import { Receipts } from '../../../src/map/receipts.js';
 import { serve, until } from '../server/served-map.js';
 import { clientOf, failureOf, frozen, methodOf, rejects, relay } from './gateway.js';
 import { ESCAPED, LARGE, setUp } from './lossy-map.js';

@@ -7,7 +7,7 @@ import { UnsentBytes } from '../../../src/kv/server/client-bytes.js';
 import { kvLimits } from '../../../src/kv/server/kv-limits.js';
 import { LineWriter } from '../../../src/kv/server/line-writer.js';
 import { Turns } from '../../../src/kv/server/turns.js';
-import { MapMachine } from '../../../src/replica/map/map-machine.js';
+import { MapMachine } from '../../../src/map/map-machine.js';
 import { serve, until } from './served-map.js';
 
 const LONG = 'x'.repeat(128 * 1_024);

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
-import { parseElectionName } from '../../../src/core/pool/ids.js';
+import { parseElectionName } from '../../../src/pool/core/ids.js';
 import { BucketLeaders } from '../../../src/pool/member/leaders/bucket-leaders.js';
+import { electionKey, encodeRecord, sessionKey } from '../../../src/pool/wire/bucket-json.js';
 import { SimulatedClock } from '../../../src/testing/clock/simulated-clock.js';
-import { electionKey, encodeRecord, sessionKey } from '../../../src/wire/pool/bucket-json.js';
 
 const ELECTION = parseElectionName('tenant.17');
 const PROMISE_MS = 3_000;

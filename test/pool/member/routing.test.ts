@@ -1,10 +1,10 @@
-/** Named shards, `leaderOf` and draining, on simulated voters. test/pool/jetstream/routing.test.ts covers JetStream. */
+/** Named shards, `leaderOf` and draining, on simulated voters. test/pool/buckets/jetstream/routing.test.ts covers JetStream. */
 import { describe, expect, test } from 'vitest';
 import { type LeaderChange, Pool, type PoolOptions } from '../../../src/pool/index.js';
+import { decodePoolMessage, encodePoolMessage } from '../../../src/pool/wire/codec.js';
 import { NodeClock } from '../../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
 import type { ChannelDriver } from '../../../src/transport/channel-driver.js';
-import { decodePoolMessage, encodePoolMessage } from '../../../src/wire/pool/codec.js';
 import { ELECTION, PoolSim, VOTERS } from '../pool-sim.js';
 import { Tenants } from './tenants.js';
 

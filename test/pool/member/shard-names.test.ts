@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { givenShardName, storedShardName } from '../../../src/core/pool/shard-names.js';
+import { givenShardName, storedShardName } from '../../../src/pool/core/shard-names.js';
 import { PoolSim } from '../pool-sim.js';
 
 const idle = () => undefined;

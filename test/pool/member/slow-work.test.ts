@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { VoterClient } from '../../../src/pool/client/pool-client.js';
 import { NodeClock } from '../../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { MemoryStore } from '../../runtime/schedule/stage.js';
+import { MemoryStore } from '../../schedule/stage.js';
 import { PoolSim } from '../pool-sim.js';
 
 async function working(kind: string) {

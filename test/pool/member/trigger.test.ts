@@ -1,10 +1,10 @@
 // Pool.trigger on simulated voters, with lost messages. test/cli/live/trigger.test.ts has the real servers.
 import { expect, test } from 'vitest';
+import { decodePoolMessage, encodePoolMessage } from '../../../src/pool/wire/codec.js';
 import { NodeClock } from '../../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
 import type { ChannelDriver } from '../../../src/transport/channel-driver.js';
-import { decodePoolMessage, encodePoolMessage } from '../../../src/wire/pool/codec.js';
-import { every, MemoryStore } from '../../runtime/schedule/stage.js';
+import { every, MemoryStore } from '../../schedule/stage.js';
 import { Job, PoolSim } from '../pool-sim.js';
 
 type Message = ReturnType<typeof decodePoolMessage>;

@@ -1,9 +1,9 @@
 // Rules P15 and J15, unwell members: whole pools in simulated time, each story also without the rule that it needs.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { GroupLedger } from '../../../src/core/pool/balance/group-ledger.js';
-import { Fitness } from '../../../src/core/pool/fitness.js';
-import { BucketElections } from '../../../src/core/pool/jetstream/bucket-elections.js';
-import { Elections } from '../../../src/core/pool/voter/elections.js';
+import { GroupLedger } from '../../../src/pool/core/balance/group-ledger.js';
+import { Fitness } from '../../../src/pool/core/fitness.js';
+import { BucketElections } from '../../../src/pool/core/jetstream/bucket-elections.js';
+import { Elections } from '../../../src/pool/core/voter/elections.js';
 import { Service } from '../../verification/simulation/balance/service.js';
 import { ELECTION, PoolSim } from '../pool-sim.js';
 

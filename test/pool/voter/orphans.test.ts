@@ -1,7 +1,7 @@
 // What voters report about work without a candidate, in simulated time.
 import { expect, test } from 'vitest';
-import { ORPHANED_FOR_MS } from '../../../src/core/pool/orphans.js';
 import { overviewOf } from '../../../src/pool/client/pool-overview.js';
+import { ORPHANED_FOR_MS } from '../../../src/pool/core/orphans.js';
 import { OrphanTracker } from '../../../src/pool/voter/orphan-tracker.js';
 import { ReportBuilder } from '../../../src/pool/voter/reports.js';
 import { rounds } from '../../support/rounds.js';

@@ -2,8 +2,8 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { GraftError } from '../../../src/base/errors.js';
-import { Replica } from '../../../src/host/index.js';
-import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
+import { Replica } from '../../../src/replica/index.js';
+import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.js';
 import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';
 import { Tally } from '../../verification/replica-worlds/simulated-replicas.js';
 

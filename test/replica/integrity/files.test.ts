@@ -2,9 +2,9 @@
 import { mkdirSync, readFileSync, readlinkSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { forceNewCluster } from '../../../src/host/index.js';
+import { forceNewCluster } from '../../../src/replica/index.js';
+import { inspectLog } from '../../../src/replica/storage/directory-log-storage.js';
 import { nodeFileSystem } from '../../../src/storage/files/node-file-system.js';
-import { inspectLog } from '../../../src/storage/segments/directory-log-storage.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { variants } from '../../support/rounds.js';
 import { Directories, filesIn } from './directories.js';

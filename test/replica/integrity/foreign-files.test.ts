@@ -4,11 +4,11 @@ import { cpSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test, vi } from 'vitest';
-import { isFromLaterRecovery } from '../../../src/core/raft/recovery.js';
-import { forceNewCluster, restoreSnapshot, verifySnapshot } from '../../../src/host/index.js';
-import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
-import { SnapshotFiles } from '../../../src/storage/segments/snapshot-files.js';
-import { SnapshotFile } from '../../../src/storage/segments/snapshot-format.js';
+import { isFromLaterRecovery } from '../../../src/replica/core/raft/recovery.js';
+import { forceNewCluster, restoreSnapshot, verifySnapshot } from '../../../src/replica/index.js';
+import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.js';
+import { SnapshotFiles } from '../../../src/replica/storage/snapshot-files.js';
+import { SnapshotFile } from '../../../src/replica/storage/snapshot-format.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { Directories, filesIn } from './directories.js';
 

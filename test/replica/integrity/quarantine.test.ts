@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test, vi } from 'vitest';
-import { Replica } from '../../../src/host/index.js';
+import { Replica } from '../../../src/replica/index.js';
 import { ReplicaLog } from '../../../src/replica/log/replica-log.js';
 import { Reads } from '../../../src/replica/requests/reads.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';

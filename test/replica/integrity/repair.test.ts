@@ -4,9 +4,9 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 import { LogRepair } from '../../../src/replica/snapshots/log-repair.js';
 import { openSimulatedLog } from '../../../src/testing/disk/simulated-log-storage.js';
 import { entry, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
-import { flip, killedLog, owner } from '../../storage/segments/killed-log.js';
 import { SmallDisk } from '../../storage/small-disk.js';
 import { type SimulatedReplica, SimulatedReplicas } from '../../verification/replica-worlds/simulated-replicas.js';
+import { flip, killedLog, owner } from '../storage/killed-log.js';
 import { filesIn } from './directories.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -2,11 +2,11 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { DurableLog } from '../../../src/core/replication/durable-log.js';
-import { WrittenCheck } from '../../../src/storage/segments/written-check.js';
+import { DurableLog } from '../../../src/replica/core/replication/durable-log.js';
+import { WrittenCheck } from '../../../src/replica/storage/written-check.js';
 import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
 import { scratchDirectory } from '../../storage/scratch.js';
-import { killedLog } from '../../storage/segments/killed-log.js';
+import { killedLog } from '../storage/killed-log.js';
 import { Directories, filesIn } from './directories.js';
 
 afterEach(() => void vi.restoreAllMocks());

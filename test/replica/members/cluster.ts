@@ -1,15 +1,15 @@
 import type { GraftError } from '../../../src/base/errors.js';
 import type { Message } from '../../../src/base/messages.js';
 import { type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import type { ReplicaMessage } from '../../../src/core/replication/messages.js';
-import { type MapOptions, ReplicatedMap, type ReplicationOptions } from '../../../src/host/index.js';
+import type { DriverContext, DriverPeer } from '../../../src/election/rpc-driver.js';
+import { decodeFrame, encodeFrame } from '../../../src/election/wire/codec.js';
+import type { ReplicaMessage } from '../../../src/replica/core/replication/messages.js';
+import { type MapOptions, ReplicatedMap, type ReplicationOptions } from '../../../src/replica/index.js';
+import { decodeReplicaMessage } from '../../../src/replica/wire/codec.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { NodeClock, seededRng } from '../../../src/testing/index.js';
 import type { ChannelContext } from '../../../src/transport/channel-driver.js';
 import type { PeerReceiver } from '../../../src/transport/peer-channel-driver.js';
-import type { DriverContext, DriverPeer } from '../../../src/transport/rpc-driver.js';
-import { decodeFrame, encodeFrame } from '../../../src/wire/election/codec.js';
-import { decodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { StoryWorld } from '../../verification/simulation/story-world.js';
 
 export interface Flight {

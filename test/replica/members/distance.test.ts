@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { LeaderState } from '../../../src/core/election/leader-state.js';
+import { LeaderState } from '../../../src/election/core/leader-state.js';
 import { Cluster } from './cluster.js';
 
 /** Makes the round trips to this id longer than the interval between heartbeats. */

@@ -1,6 +1,6 @@
 // Rule 37, joining: with a long heartbeat interval, a change of members does not wait for the regular heartbeats.
 import { expect, test } from 'vitest';
-import { MemberChanges } from '../../../src/core/raft/member-changes.js';
+import { MemberChanges } from '../../../src/replica/core/raft/member-changes.js';
 import { mutate } from '../persistent/ledger.js';
 import { Cluster } from './cluster.js';
 

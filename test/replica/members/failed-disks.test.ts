@@ -1,7 +1,7 @@
 // Rule 35: a change of members needs evidence that a quorum of the new voters can write. Unless a test says otherwise, the
 // cluster is idle when a disk breaks, so nobody has noticed it.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { WriteProbe } from '../../../src/core/raft/write-probe.js';
+import { WriteProbe } from '../../../src/replica/core/raft/write-probe.js';
 import { Cluster, codeOf } from './cluster.js';
 import { DiskCluster } from './disk-cluster.js';
 

@@ -1,17 +1,17 @@
 // Each story is a fixed schedule in which one condition of rules 33 to 45 prevents a harm. It runs twice: with the real
 // code, where nothing bad happens, and with a mutant that lacks the condition, where the harm is seen.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { FollowerRole } from '../../../src/core/election/follower-role.js';
-import { LeaderRole } from '../../../src/core/election/leader-role.js';
-import { SenderCheck } from '../../../src/core/election/sender-check.js';
-import { VoterState } from '../../../src/core/election/voter-state.js';
-import { Configuration } from '../../../src/core/membership/configuration.js';
-import { Admission } from '../../../src/core/raft/admission.js';
-import { MemberChanges } from '../../../src/core/raft/member-changes.js';
-import { RaftGroup } from '../../../src/core/raft/raft-group.js';
-import { WriteProbe } from '../../../src/core/raft/write-probe.js';
-import { ConfigurationExchange } from '../../../src/core/replication/configuration-exchange.js';
-import { EntrySender } from '../../../src/core/replication/entry-sender.js';
+import { FollowerRole } from '../../../src/election/core/follower-role.js';
+import { LeaderRole } from '../../../src/election/core/leader-role.js';
+import { SenderCheck } from '../../../src/election/core/sender-check.js';
+import { VoterState } from '../../../src/election/core/voter-state.js';
+import { Configuration } from '../../../src/replica/core/membership/configuration.js';
+import { Admission } from '../../../src/replica/core/raft/admission.js';
+import { MemberChanges } from '../../../src/replica/core/raft/member-changes.js';
+import { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
+import { WriteProbe } from '../../../src/replica/core/raft/write-probe.js';
+import { ConfigurationExchange } from '../../../src/replica/core/replication/configuration-exchange.js';
+import { EntrySender } from '../../../src/replica/core/replication/entry-sender.js';
 import { Cluster, codeOf, type Flight, isHello, isLog, type Member } from './cluster.js';
 
 interface Story {

@@ -1,6 +1,6 @@
 // Rule 38: a directory whose place another one has taken never becomes a member again.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { MemberChanges } from '../../../src/core/raft/member-changes.js';
+import { MemberChanges } from '../../../src/replica/core/raft/member-changes.js';
 import { Cluster, isLog, type Member } from './cluster.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,6 +1,6 @@
 // Faults that random worlds have found (`npm run simulate -- --replicas`).
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { FormatUpgrade } from '../../../src/core/raft/format-upgrade.js';
+import { FormatUpgrade } from '../../../src/replica/core/raft/format-upgrade.js';
 import { Cluster, codeOf, isLog, type Member } from './cluster.js';
 
 test('a replica whose admission was lost with its leader joins again, though it has entries', async () => {

@@ -1,7 +1,7 @@
 // Replicas whose timings differ, or change at a restart (rules 7, 8 and 35).
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { MemberChanges } from '../../../src/core/raft/member-changes.js';
-import { SegmentedLog } from '../../../src/storage/segments/segmented-log.js';
+import { MemberChanges } from '../../../src/replica/core/raft/member-changes.js';
+import { SegmentedLog } from '../../../src/replica/storage/segmented-log.js';
 import { Cluster } from './cluster.js';
 
 const SHORT = { timings: 'default' } as const;

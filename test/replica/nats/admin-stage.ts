@@ -3,7 +3,7 @@ import { connect } from 'nats';
 import { onTestFinished } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ClusterClient } from '../../../src/client/index.js';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { NatsInquirer, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { QUICK } from '../../cli/backup/stage.js';
 import { scratchDirectory } from '../../storage/scratch.js';

@@ -3,8 +3,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../../scripts/harness/ports.mjs';
 import { parseNodeId } from '../../../src/base/names.js';
-import type { AppendRequest, Proposal } from '../../../src/core/replication/messages.js';
-import { bytesOf, encodeCommandBatches, encodeReplicaMessage } from '../../../src/wire/replica/codec.js';
+import type { AppendRequest, Proposal } from '../../../src/replica/core/replication/messages.js';
+import { bytesOf, encodeCommandBatches, encodeReplicaMessage } from '../../../src/replica/wire/codec.js';
 import { Replicas, type StartedReplica } from './replicas.js';
 
 const LIMIT = { timeout: 60_000 };

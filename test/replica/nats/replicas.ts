@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { GraftError } from '../../../src/base/errors.js';
-import { type CommandCodec, Replica, type StateMachine } from '../../../src/host/index.js';
+import { type CommandCodec, Replica, type StateMachine } from '../../../src/replica/index.js';
 import { type NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { isMachineDelay } from '../../support/machine-delays.js';

@@ -2,8 +2,8 @@
 import { connect } from 'nats';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { decodeReplicaMessage } from '../../../src/replica/wire/codec.js';
 import { NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { decodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { Replicas } from './replicas.js';
 
 const LIMIT = { timeout: 60_000 };

@@ -5,7 +5,7 @@ import { connect } from 'nats';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { NatsLink, NatsRpcDriver, RECOMMENDED_CONNECT_OPTIONS } from '../../../src/transport/nats/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { CLIENTS } from '../../transport/nats/clients.js';

@@ -1,7 +1,7 @@
 // How a replica keeps old commands from the next release's execute(), with a ledger in place of SQLite, on the simulated clock.
 import { expect, test, vi } from 'vitest';
-import { Replicator } from '../../../src/core/replication/replicator.js';
-import { Replica } from '../../../src/host/index.js';
+import { Replicator } from '../../../src/replica/core/replication/replicator.js';
+import { Replica } from '../../../src/replica/index.js';
 import { manageDatabase } from '../../../src/replica/machine/persistent/managed-database.js';
 import { ReplicaShell } from '../../../src/replica/replica-shell.js';
 import { MigrationTrim } from '../../../src/replica/snapshots/migration-trim.js';

@@ -2,8 +2,8 @@
 
 import { expect, test } from 'vitest';
 import { recoverHost } from '../../../src/host/backup/host-recovery.js';
-import { Replica } from '../../../src/host/index.js';
 import { GroupDatabases } from '../../../src/host/local/group-databases.js';
+import { Replica } from '../../../src/replica/index.js';
 import { Hosts } from '../../host/hosts.js';
 import { backupOf } from '../../host/operations/scenarios.js';
 import { diskFull, fileIn, Ledger, mutate } from './ledger.js';

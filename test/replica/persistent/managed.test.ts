@@ -1,7 +1,7 @@
 // What a replica does for the SQLite machine, with a ledger in its place, on the simulated clock.
 import { expect, test } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
-import { Replica } from '../../../src/host/index.js';
+import { Replica } from '../../../src/replica/index.js';
 import { DatabaseSpace } from '../../../src/replica/limits/database-space.js';
 import {
   encodeMigration,

@@ -1,6 +1,6 @@
 // A host never has another copy's database deleted, whatever paths the application chooses (rule G24).
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { DatabaseRules } from '../../../src/core/host/database-rules.js';
+import { DatabaseRules } from '../../../src/host/core/database-rules.js';
 import { GroupDatabases } from '../../../src/host/local/group-databases.js';
 import { diskFull, mutate } from './ledger.js';
 import { PATHS, TenantHosts } from './tenant-hosts.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Replica } from '../../../src/host/index.js';
+import { Replica } from '../../../src/replica/index.js';
 import { Ledger } from './ledger.js';
 import { storedLedger } from './stored-ledger.js';
 

@@ -1,5 +1,5 @@
 import { vi } from 'vitest';
-import { Replica } from '../../../src/host/index.js';
+import { Replica } from '../../../src/replica/index.js';
 import { Hosts } from '../../host/hosts.js';
 import { backupOf } from '../../host/operations/scenarios.js';
 import { fileIn, inMemory, Ledger } from './ledger.js';

@@ -1,8 +1,8 @@
 import type { GraftError } from '../../../src/base/errors.js';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { forceNewCluster, Replica, type ReplicationOptions, restoreSnapshot } from '../../../src/host/index.js';
-import { MapMachine } from '../../../src/replica/map/map-machine.js';
-import type { MapReplica } from '../../../src/replica/map/map-store.js';
+import { MapMachine } from '../../../src/map/map-machine.js';
+import type { MapReplica } from '../../../src/map/map-store.js';
+import { forceNewCluster, Replica, type ReplicationOptions, restoreSnapshot } from '../../../src/replica/index.js';
 import type { Passage } from '../../../src/testing/disk/simulated-disk.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';

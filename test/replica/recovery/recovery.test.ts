@@ -1,8 +1,8 @@
 // Rule 43, recovery: what a new cluster has, and that its tokens and versions rise.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { restoreSnapshot, verifySnapshot } from '../../../src/host/index.js';
+import { MapMachine } from '../../../src/map/map-machine.js';
+import { restoreSnapshot, verifySnapshot } from '../../../src/replica/index.js';
 import { ReplicatedState } from '../../../src/replica/machine/replicated-state.js';
-import { MapMachine } from '../../../src/replica/map/map-machine.js';
 import { variants } from '../../support/rounds.js';
 import { type Host, RecoveryWorld } from './recovery-world.js';
 

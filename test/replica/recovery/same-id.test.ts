@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
-import { ReplicatedMap, restoreSnapshot } from '../../../src/host/index.js';
+import { ReplicatedMap, restoreSnapshot } from '../../../src/replica/index.js';
 import { GrpcRpcDriver } from '../../../src/transport/grpc/grpc-rpc-driver.js';
 import { HttpRpcDriver } from '../../../src/transport/http/http-rpc-driver.js';
 import { scratchDirectory } from '../../storage/scratch.js';

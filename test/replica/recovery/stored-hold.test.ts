@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { forceNewCluster, ReplicatedMap } from '../../../src/host/index.js';
+import { forceNewCluster, ReplicatedMap } from '../../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { FIXTURES } from '../../compatibility/stored-data-fixtures.js';
 import { scratchDirectory } from '../../storage/scratch.js';

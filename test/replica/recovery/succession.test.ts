@@ -1,6 +1,6 @@
 // Rule 43, recovery: two clusters of one name, and the report of a lost majority.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Succession } from '../../../src/core/raft/succession.js';
+import { Succession } from '../../../src/replica/core/raft/succession.js';
 import { variants } from '../../support/rounds.js';
 import { type Host, RecoveryWorld, VOTERS } from './recovery-world.js';
 

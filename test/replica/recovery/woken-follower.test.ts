@@ -1,7 +1,7 @@
 // Rule 43, recovery: a member reports a leader to another cluster only if it has current evidence of one.
 import { afterEach, expect, test, vi } from 'vitest';
-import { LeaderContact } from '../../../src/core/raft/leader-contact.js';
-import { Succession } from '../../../src/core/raft/succession.js';
+import { LeaderContact } from '../../../src/replica/core/raft/leader-contact.js';
+import { Succession } from '../../../src/replica/core/raft/succession.js';
 import { type Host, RecoveryWorld } from './recovery-world.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,7 +1,7 @@
 // Rule 43, recovery: a restore or a forced cluster on one node does not end a cluster that works.
 import { buffer } from 'node:stream/consumers';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Succession } from '../../../src/core/raft/succession.js';
+import { Succession } from '../../../src/replica/core/raft/succession.js';
 import { variants } from '../../support/rounds.js';
 import { type Host, RecoveryWorld, VOTERS } from './recovery-world.js';
 

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 
 const { library, step, directory, file, user, isHost, killAt, isMutant, state = 'new' } = JSON.parse(process.argv[2]);
-const replica = await import(`${library}/host/index.js`);
+const replica = await import(`${library}/replica/index.js`);
 const { MemoryNetwork, MockRpcDriver } = await import(`${library}/testing/index.js`);
 const isRoot = process.getuid() === 0;
 

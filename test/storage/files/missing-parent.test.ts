@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { scratchDirectory } from '../scratch.js';
 

@@ -4,14 +4,14 @@ import nodeFs, { readdir, readFile, readlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
+import { FileLog } from '../../../src/election/storage/file-log.js';
+import { decodeLog } from '../../../src/election/storage/format.js';
 import {
   type NodeCalls,
   type NodeFile,
   nodeFileSystem,
   type OpenNodeFile,
 } from '../../../src/storage/files/node-file-system.js';
-import { FileLog } from '../../../src/storage/vote-file/file-log.js';
-import { decodeLog } from '../../../src/storage/vote-file/format.js';
 import { scratchDirectory } from '../scratch.js';
 
 const first = { term: 1, votedFor: 'a', nodeId: parseNodeId('a'), isNew: false };

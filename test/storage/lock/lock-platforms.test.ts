@@ -2,9 +2,9 @@
 import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { FileLog } from '../../../src/election/storage/file-log.js';
 import { withAlias } from '../../../src/storage/lock/liveness-socket.js';
 import { FileLock } from '../../../src/storage/lock/lock.js';
-import { FileLog } from '../../../src/storage/vote-file/file-log.js';
 import { imitatePlatform } from '../../support/platform.js';
 import { LogProcess } from '../log-process.js';
 import { directoryOfLength, scratchDirectory } from '../scratch.js';

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
+import { FileLog } from '../../../src/election/storage/file-log.js';
 import { describeSelf, formatOwner } from '../../../src/storage/lock/lock-owner.js';
-import { FileLog } from '../../../src/storage/vote-file/file-log.js';
 import { compiledSourceDir } from '../../support/compiled.js';
 import { LogProcess } from '../log-process.js';
 import { scratchDirectory } from '../scratch.js';
@@ -248,7 +248,7 @@ async function startUnreaped(path: string): Promise<number> {
     console.log(process.pid);
     setInterval(() => {}, 1_000);`;
   const script = '"$0" --input-type=module -e "$@" & exec sleep 600';
-  const module = pathToFileURL(join(await compiledSourceDir(), 'storage/vote-file/file-log.js')).href;
+  const module = pathToFileURL(join(await compiledSourceDir(), 'election/storage/file-log.js')).href;
   const args = ['-c', script, process.execPath, program, module, path];
   const parent = new Subprocess('sh', args, { group: true });
   onTestFinished(() => parent.stop());

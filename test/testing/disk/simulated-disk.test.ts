@@ -2,8 +2,8 @@
  * The simulated disk is as bad as POSIX allows: a save keeps rule 1 through a crash at each of its steps, and only so.
  */
 import { describe, expect, test } from 'vitest';
+import { decodeLog, encodeEnvelope, encodeLog, LOG_BLOCK_BYTES } from '../../../src/election/storage/format.js';
 import { replaceFile } from '../../../src/storage/files/durable-writes.js';
-import { decodeLog, encodeEnvelope, encodeLog, LOG_BLOCK_BYTES } from '../../../src/storage/vote-file/format.js';
 import { type Passage, SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
 import { WRITE_STEPS } from '../../../src/testing/engine/plan.js';
 import { LOG_PATH, SimulatedLog } from '../../../src/testing/nodes/machine.js';

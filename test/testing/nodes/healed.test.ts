@@ -1,6 +1,6 @@
 /** The end of a drawn world: the leader that all knew once is to be there still. */
 import { describe, expect, test } from 'vitest';
-import type { Node } from '../../../src/node/node.js';
+import type { Node } from '../../../src/election/node/node.js';
 import { runWorld, type ServiceFactory } from '../../../src/testing/index.js';
 import { drawPlan } from '../../../src/testing/nodes/draw-plan.js';
 import type { Hearer } from '../../../src/testing/nodes/events.js';

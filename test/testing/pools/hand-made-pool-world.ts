@@ -1,8 +1,8 @@
 import { parseNodeId } from '../../../src/base/names.js';
-import { parseElectionName, parsePoolName } from '../../../src/core/pool/ids.js';
-import type { PoolMessage, VoterList } from '../../../src/core/pool/messages.js';
-import type { VoterStatus } from '../../../src/core/pool/status.js';
-import { VoterDurableState } from '../../../src/core/pool/voter/journal.js';
+import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.js';
+import type { PoolMessage, VoterList } from '../../../src/pool/core/messages.js';
+import type { VoterStatus } from '../../../src/pool/core/status.js';
+import { VoterDurableState } from '../../../src/pool/core/voter/journal.js';
 import type { MembershipStatus } from '../../../src/pool/member/status.js';
 import type { PoolInvariant, PoolWorldEvent, PoolWorldView } from '../../../src/testing/pools/events.js';
 import { calmPoolPlan, type PoolPlan, type VoterChange } from '../../../src/testing/pools/plan.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Entry } from '../../../src/host/index.js';
+import type { Entry } from '../../../src/replica/index.js';
 import { type Rng, SimulationFailure, simulateStateMachine } from '../../../src/testing/index.js';
 
 interface Transfer {

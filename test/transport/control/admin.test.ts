@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
 import { AdminClient } from '../../../src/client/admin-client.js';
+import type { NodeControls } from '../../../src/election/rpc-driver.js';
 import {
   AdminServer,
   decodeAdminResponse,
@@ -12,7 +13,6 @@ import {
   MAX_STREAMS,
 } from '../../../src/transport/control/admin.js';
 import { STREAM_IDLE_MS, STREAM_WINDOW_PARTS } from '../../../src/transport/control/reply-stream.js';
-import type { NodeControls } from '../../../src/transport/rpc-driver.js';
 import { recorder } from '../nats/recorder.js';
 
 const MAX_PAYLOAD = 2_000;

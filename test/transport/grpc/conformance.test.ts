@@ -1,6 +1,7 @@
 import { beforeAll, describe, test } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import type { NodeId } from '../../../src/base/names.js';
+import type { DriverContext } from '../../../src/election/rpc-driver.js';
 import type { SuiteNetwork } from '../../../src/testing/driver-suite/bench.js';
 import { describeRpcDriver } from '../../../src/testing/driver-suite/suite.js';
 import {
@@ -9,9 +10,8 @@ import {
   GrpcInquirer,
   GrpcRpcDriver,
 } from '../../../src/transport/grpc/index.js';
+import { writePacket } from '../../../src/transport/grpc/peer.pb.js';
 import { EMPTY_PACKET, encodeWith } from '../../../src/transport/grpc/protocol.js';
-import type { DriverContext } from '../../../src/transport/rpc-driver.js';
-import { writePacket } from '../../../src/wire/peer/peer.pb.js';
 import { variants } from '../../support/rounds.js';
 import { Authority, type Identity } from '../http/certificates.js';
 import { SUITE_IDS } from '../peers/peer-cluster.js';

@@ -1,5 +1,5 @@
+import { writeListenRequest } from '../../../src/transport/grpc/peer.pb.js';
 import { encodeWith } from '../../../src/transport/grpc/protocol.js';
-import { writeListenRequest } from '../../../src/wire/peer/peer.pb.js';
 import { OVER_GRPC, PeerCluster } from '../peers/peer-cluster.js';
 
 export const grpcCluster = (ids: readonly string[], options?: { readonly isSecure: boolean }) =>

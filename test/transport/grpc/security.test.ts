@@ -2,9 +2,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { encodeFrame } from '../../../src/election/wire/codec.js';
+import { writePacket } from '../../../src/transport/grpc/peer.pb.js';
 import { EMPTY_PACKET, encodeWith } from '../../../src/transport/grpc/protocol.js';
-import { encodeFrame } from '../../../src/wire/election/codec.js';
-import { writePacket } from '../../../src/wire/peer/peer.pb.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { Authority, type Identity } from '../http/certificates.js';
 import { heartbeat } from '../nats/recorder.js';

@@ -1,10 +1,10 @@
 // Back-pressure, and peers that stop, restart or leave.
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { decodeFrame } from '../../../src/election/wire/codec.js';
 import { GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
 import { PacketWriter } from '../../../src/transport/grpc/packet-writer.js';
+import { readPacket } from '../../../src/transport/grpc/peer.pb.js';
 import { GUEST_IDLE_MS } from '../../../src/transport/peers/peer-table.js';
-import { decodeFrame } from '../../../src/wire/election/codec.js';
-import { readPacket } from '../../../src/wire/peer/peer.pb.js';
 import { readPayload } from '../../../src/wire/protobuf.js';
 import { a as A, b as B, heartbeat, recorder } from '../nats/recorder.js';
 import { TcpProxy } from '../nats/tcp-proxy.js';

@@ -4,9 +4,9 @@ import { createServer, type RequestListener, request } from 'node:http';
 import { describe, expect, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { openPeerChannel } from '../../../src/replica/peers/replica-channel.js';
+import { encodeReplicaMessage } from '../../../src/replica/wire/codec.js';
 import { channelFrame, channelPayloads } from '../../../src/transport/http/protocol.js';
 import { ChannelQueue } from '../../../src/transport/peers/queues.js';
-import { encodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { Authority } from './certificates.js';
 import { HttpCluster, type Member } from './http-cluster.js';
 

@@ -6,6 +6,7 @@ import { beforeAll, describe, test } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import type { Message } from '../../../src/base/messages.js';
 import type { NodeId } from '../../../src/base/names.js';
+import type { DriverContext, RpcDriver } from '../../../src/election/rpc-driver.js';
 import type { SuiteNetwork } from '../../../src/testing/driver-suite/bench.js';
 import { describeRpcDriver } from '../../../src/testing/driver-suite/suite.js';
 import {
@@ -14,7 +15,6 @@ import {
   HttpInquirer,
   HttpRpcDriver,
 } from '../../../src/transport/http/index.js';
-import type { DriverContext, RpcDriver } from '../../../src/transport/rpc-driver.js';
 import { variants } from '../../support/rounds.js';
 import { SUITE_IDS as IDS } from '../peers/peer-cluster.js';
 import { Authority, type Identity } from './certificates.js';

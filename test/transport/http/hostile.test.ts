@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { inspect } from 'node:util';
 import { request } from 'undici';
 import { expect, test, vi } from 'vitest';
-import type { NodeControls } from '../../../src/transport/rpc-driver.js';
+import type { NodeControls } from '../../../src/election/rpc-driver.js';
 import { heartbeat, heartbeatRounds } from '../nats/recorder.js';
 import { HttpCluster } from './http-cluster.js';
 

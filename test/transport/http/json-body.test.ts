@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
 import { decodeJson, encodeJson } from '../../../src/transport/http/json-body.js';
-import { arbitraryMessages, MESSAGE_KINDS } from '../../wire/arbitrary-messages.js';
+import { arbitraryMessages, MESSAGE_KINDS } from '../../election/wire/arbitrary-messages.js';
 
 test.each(MESSAGE_KINDS)('every %s survives JSON', (kind) => {
   fc.assert(

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import type { NodeControls } from '../../../src/election/rpc-driver.js';
 import { importUndici } from '../../../src/transport/http/import-undici.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
-import type { NodeControls } from '../../../src/transport/rpc-driver.js';
 import { recorder } from '../nats/recorder.js';
 import { HttpCluster } from './http-cluster.js';
 

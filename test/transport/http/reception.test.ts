@@ -4,8 +4,8 @@ import { connect } from 'node:net';
 import { request } from 'undici';
 import { expect, test, vi } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
-import type { NodeControls } from '../../../src/transport/rpc-driver.js';
-import { encodeMessage } from '../../../src/wire/election/codec.js';
+import type { NodeControls } from '../../../src/election/rpc-driver.js';
+import { encodeMessage } from '../../../src/election/wire/codec.js';
 import { heartbeat, ONE_OF_EACH } from '../nats/recorder.js';
 import { HttpCluster } from './http-cluster.js';
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { encodeMessage } from '../../../src/election/wire/codec.js';
 import { type NatsConnectionLike, NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { encodeMessage } from '../../../src/wire/election/codec.js';
 import { CLIENTS } from './clients.js';
 import { a, b, grant, heartbeat, heartbeatRounds, ONE_OF_EACH, recorder } from './recorder.js';
 import { sniff } from './sniff.js';

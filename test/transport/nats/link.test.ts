@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { parseNodeId } from '../../../src/base/names.js';
+import { encodeMessage } from '../../../src/election/wire/codec.js';
 import { type NatsConnectionLike, NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { encodeMessage } from '../../../src/wire/election/codec.js';
 import { CLIENTS } from './clients.js';
 import { grant, heartbeat, recorder } from './recorder.js';
 

@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
+import { encodeMessage } from '../../../src/election/wire/codec.js';
 import {
   type NatsConnectionLike,
   NatsRpcDriver,
   RECOMMENDED_CONNECT_OPTIONS,
 } from '../../../src/transport/nats/index.js';
-import { encodeMessage } from '../../../src/wire/election/codec.js';
 import { NatsOperator } from '../../support/nats-jwt.js';
 import { CLIENTS } from './clients.js';
 import { heartbeat, heartbeatRounds, ONE_OF_EACH, recorder } from './recorder.js';

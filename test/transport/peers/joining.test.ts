@@ -1,6 +1,6 @@
 // Messages to an address at which the node's id is not known, and who may send them.
 import { describe, expect, test, vi } from 'vitest';
-import type { RpcDriver } from '../../../src/transport/rpc-driver.js';
+import type { RpcDriver } from '../../../src/election/rpc-driver.js';
 import { Authority } from '../http/certificates.js';
 import { recorder } from '../nats/recorder.js';
 import { PeerCluster, type SharedOptions, TRANSPORTS } from './peer-cluster.js';

@@ -1,5 +1,6 @@
 import { vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
+import type { DriverContext, RpcDriver } from '../../../src/election/rpc-driver.js';
 import {
   type GrpcDriverOptions,
   GrpcInquirer,
@@ -7,7 +8,6 @@ import {
   GrpcRpcDriver,
 } from '../../../src/transport/grpc/index.js';
 import { type HttpDriverOptions, HttpInquirer, HttpRpcDriver } from '../../../src/transport/http/index.js';
-import type { DriverContext, RpcDriver } from '../../../src/transport/rpc-driver.js';
 import { heartbeat, type Recorder, recorder } from '../nats/recorder.js';
 
 /** The options that both drivers take. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ClusterClient } from '../../../src/client/index.js';
-import { Replica, type StateMachine } from '../../../src/host/index.js';
+import { Replica, type StateMachine } from '../../../src/replica/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { Authority } from '../http/certificates.js';
 import { PeerCluster, TRANSPORTS } from './peer-cluster.js';

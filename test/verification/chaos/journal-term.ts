@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import { parseElectionName, parsePoolName } from '../../../src/core/pool/ids.js';
-import { decodeJournal } from '../../../src/storage/journal/directory-journal.js';
+import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.js';
+import { decodeJournal } from '../../../src/pool/storage/directory-journal.js';
 
 /**
  * Reads the newest term in which a voter has voted, or can no longer vote, in the election of a run.

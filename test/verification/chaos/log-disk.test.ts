@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
-import { FileLog } from '../../../src/storage/vote-file/file-log.js';
+import { FileLog } from '../../../src/election/storage/file-log.js';
 import { fullWhile, LogDisk } from './log-disk.js';
 
 const state = (term: number) => ({ term, votedFor: 'a', nodeId: parseNodeId('a'), isNew: false });

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ReplicatedMap } from '../../../src/host/index.js';
+import type { ReplicatedMap } from '../../../src/replica/index.js';
 import type { MapAnswer, MapCall } from '../histories/map-history.js';
 import { carryOut, operateOn } from '../histories/map-workload.js';
 import { nowUs } from '../processes/clock.js';

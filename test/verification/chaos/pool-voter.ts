@@ -1,7 +1,7 @@
 // A voter of a pool, in a process of its own.
 
 import { Voter } from '../../../src/pool/index.js';
-import { DirectoryJournal } from '../../../src/storage/journal/directory-journal.js';
+import { DirectoryJournal } from '../../../src/pool/storage/directory-journal.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { fullWhile } from './log-disk.js';
 import type { PoolVoterSettings } from './member-settings.js';

@@ -1,9 +1,9 @@
 // A replica of a map with some clients, in a process of its own.
 
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
+import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.js';
 import { directFileSystem } from '../../../src/storage/files/direct-file-system.js';
-import { DirectoryLogStorage } from '../../../src/storage/segments/directory-log-storage.js';
 import { LeaderDuties } from './leader-duties.js';
 import { fullWhile } from './log-disk.js';
 import { MapClients } from './map-clients.js';

@@ -1,9 +1,9 @@
-import type { HostParts } from '../../core/covers/cover-host.js';
-import * as without from '../../core/covers/mutants/without.js';
+import type { HostParts } from '../../host/core/covers/cover-host.js';
+import * as without from '../../host/core/covers/mutants/without.js';
 import { checkCovers } from './check.js';
 import { coverConfigurationNamed } from './configurations.js';
 
-/** A mutant of covers, and where the model finds it. Those that need longer runs are in test/core/covers/mutants. */
+/** A mutant of covers, and where the model finds it. Those that need longer runs are in test/host/core/covers/mutants. */
 export interface CoverBug {
   readonly name: string;
   readonly rule: string;

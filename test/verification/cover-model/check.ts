@@ -1,4 +1,4 @@
-import { HOST_PARTS, type HostParts } from '../../core/covers/cover-host.js';
+import { HOST_PARTS, type HostParts } from '../../host/core/covers/cover-host.js';
 import { type Exploration, explore, type Found, type Harm } from '../model/explorer.js';
 import type { CoverConfiguration } from './configurations.js';
 import { CoverCluster } from './cover-cluster.js';

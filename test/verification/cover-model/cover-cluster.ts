@@ -1,4 +1,9 @@
-import { type CoverHost, type HostFlight, type HostParts, leaseViolationAmong } from '../../core/covers/cover-host.js';
+import {
+  type CoverHost,
+  type HostFlight,
+  type HostParts,
+  leaseViolationAmong,
+} from '../../host/core/covers/cover-host.js';
 import type { Step, Visit } from '../model/cluster.js';
 import type { Explorable } from '../model/explorer.js';
 import type { CoverConfiguration, FaultKind } from './configurations.js';

@@ -1,6 +1,6 @@
 import { type NodeId, parseNodeId } from '../../../src/base/names.js';
-import { settle } from '../../../src/core/election/options.js';
-import { CoverHost, type HostFlight, type HostParts } from '../../core/covers/cover-host.js';
+import { settle } from '../../../src/election/core/options.js';
+import { CoverHost, type HostFlight, type HostParts } from '../../host/core/covers/cover-host.js';
 import { FlightSets } from '../model/flight-sets.js';
 import { copyGraph, writeGraph } from '../model/object-graph.js';
 import type { CoverConfiguration } from './configurations.js';

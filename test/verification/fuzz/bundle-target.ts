@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { GraftError } from '../../../src/base/errors.js';
 import { parseNodeId } from '../../../src/base/names.js';
-import { type Bundle, decodeBundle, encodeBundle } from '../../../src/wire/host/codec.js';
+import { type Bundle, decodeBundle, encodeBundle } from '../../../src/host/wire/codec.js';
 import { mutateBytes } from './mutate-bytes.js';
 import type { Source } from './source.js';
 import type { Target } from './target.js';

@@ -1,8 +1,8 @@
 import { deepStrictEqual } from 'node:assert';
 import { GraftError } from '../../../src/base/errors.js';
 import type { Message, MessageKind } from '../../../src/base/messages.js';
+import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../../src/election/wire/codec.js';
 import { decodeJson, encodeJson } from '../../../src/transport/http/json-body.js';
-import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../../src/wire/election/codec.js';
 import { MESSAGES, payloads } from './corpus.js';
 import { mutateBytes } from './mutate-bytes.js';
 import { mutateJson } from './mutate-json.js';

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Message } from '../../../src/base/messages.js';
 import { parseNodeId } from '../../../src/base/names.js';
-import { encodeFrame, encodeMessage } from '../../../src/wire/election/codec.js';
+import { encodeFrame, encodeMessage } from '../../../src/election/wire/codec.js';
 
 const a = parseNodeId('a');
 const b = parseNodeId('b');

@@ -2,7 +2,7 @@ import { deepStrictEqual, match } from 'node:assert/strict';
 import { KvAccess } from '../../../src/kv/server/kv-access.js';
 import { kvLimits } from '../../../src/kv/server/kv-limits.js';
 import { KvServer } from '../../../src/kv/server/kv-server.js';
-import { MapMachine } from '../../../src/replica/map/map-machine.js';
+import { MapMachine } from '../../../src/map/map-machine.js';
 import { loneStore } from '../../support/lone-store.js';
 import { mutateBytes } from './mutate-bytes.js';
 import { chunked, exchange, statusesIn, withBody } from './raw-http.js';

@@ -1,4 +1,4 @@
-// The specification of a ReplicatedMap, as its clients see it. It shares no code with src/replica/map.
+// The specification of a ReplicatedMap, as its clients see it. It shares no code with src/map.
 import { checkHistory, type HistoryOperation } from '../../../src/testing/linearizability.js';
 
 /** A key as a client has read it. No two writes have the same value, so a value names the write that it comes from. */

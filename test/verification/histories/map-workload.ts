@@ -1,6 +1,6 @@
 // Clients that use expiry, transactions and listing, for simulated and for real processes.
 import type { Rng } from '../../../src/base/random.js';
-import type { ReplicatedMap } from '../../../src/replica/map/replicated-map.js';
+import type { ReplicatedMap } from '../../../src/map/replicated-map.js';
 import type { Condition, MapAnswer, MapCall, SeenEntry } from './map-history.js';
 
 /** The keys of a group are few, so that clients meet on them. */

@@ -4,22 +4,22 @@ import type {
   CatalogueEntry,
   CatalogueResult,
   Listing,
-} from '../../../src/core/host/catalogue-records.js';
-import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
-import { CopyDiagnosis } from '../../../src/core/host/copy-diagnosis.js';
-import { CopyRules } from '../../../src/core/host/copy-rules.js';
+} from '../../../src/host/core/catalogue-records.js';
+import { CatalogueState } from '../../../src/host/core/catalogue-state.js';
+import { CopyDiagnosis } from '../../../src/host/core/copy-diagnosis.js';
+import { CopyRules } from '../../../src/host/core/copy-rules.js';
 import {
   type DatabaseClaim,
   type DatabaseFacts,
   type DatabaseOwnership,
   DatabaseRules,
-} from '../../../src/core/host/database-rules.js';
-import type { LocalCopy, NameState } from '../../../src/core/host/host-io.js';
-import { LeaderRules } from '../../../src/core/host/leader-rules.js';
-import { RemovalRules } from '../../../src/core/host/removal-rules.js';
-import { RestoreRules } from '../../../src/core/host/restore-rules.js';
-import { targetOf } from '../../../src/core/host/target.js';
-import type { MemberStep } from '../../../src/core/membership/membership-view.js';
+} from '../../../src/host/core/database-rules.js';
+import type { LocalCopy, NameState } from '../../../src/host/core/host-io.js';
+import { LeaderRules } from '../../../src/host/core/leader-rules.js';
+import { RemovalRules } from '../../../src/host/core/removal-rules.js';
+import { RestoreRules } from '../../../src/host/core/restore-rules.js';
+import { targetOf } from '../../../src/host/core/target.js';
+import type { MemberStep } from '../../../src/replica/core/membership/membership-view.js';
 import { checkHosts } from './check.js';
 import { hostConfigurationNamed } from './configurations.js';
 import type { Mutation } from './machines.js';

@@ -1,13 +1,13 @@
-import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.js';
-import type { HostFacts } from '../../../src/core/host/host-io.js';
+import type { CatalogueCommand } from '../../../src/host/core/catalogue-records.js';
+import type { HostFacts } from '../../../src/host/core/host-io.js';
 import {
   refillRefusal,
   removalRefusal,
   restoreRefusal,
   stalledRefill,
   upgradeRefusal,
-} from '../../../src/core/host/refusals.js';
-import { choiceOf } from '../../../src/core/host/target.js';
+} from '../../../src/host/core/refusals.js';
+import { choiceOf } from '../../../src/host/core/target.js';
 import { foundGroup } from './raft.js';
 import { type Call, FOUNDING_STORAGE, type Host, idsOf, NAME, required } from './state.js';
 import type { Offer, World } from './world.js';

@@ -1,4 +1,4 @@
-import { type DatabaseOwnership, DatabaseRules } from '../../../src/core/host/database-rules.js';
+import { type DatabaseOwnership, DatabaseRules } from '../../../src/host/core/database-rules.js';
 import type { Step, Visit } from '../model/cluster.js';
 import type { Explorable } from '../model/explorer.js';
 import { DISTURBANCE, END, PROGRESS } from './host-cluster.js';

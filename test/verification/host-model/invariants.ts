@@ -1,7 +1,7 @@
 import type { GroupNumber, NodeId } from '../../../src/base/names.js';
-import type { Listing } from '../../../src/core/host/catalogue-records.js';
-import { isUnderReplicated } from '../../../src/core/host/target.js';
-import type { MemberRole } from '../../../src/core/membership/membership-view.js';
+import type { Listing } from '../../../src/host/core/catalogue-records.js';
+import { isUnderReplicated } from '../../../src/host/core/target.js';
+import type { MemberRole } from '../../../src/replica/core/membership/membership-view.js';
 import { INVARIANTS } from './properties.js';
 import {
   FOUNDING_STORAGE,

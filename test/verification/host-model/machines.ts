@@ -1,11 +1,11 @@
 import { GraftError } from '../../../src/base/errors.js';
 import type { GroupNumber, NodeId } from '../../../src/base/names.js';
-import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.js';
-import { CatalogueState } from '../../../src/core/host/catalogue-state.js';
-import { CopyDiagnosis } from '../../../src/core/host/copy-diagnosis.js';
-import { CopyRules } from '../../../src/core/host/copy-rules.js';
-import type { DatabaseRules } from '../../../src/core/host/database-rules.js';
-import { HostCore } from '../../../src/core/host/host-core.js';
+import type { CatalogueCommand } from '../../../src/host/core/catalogue-records.js';
+import { CatalogueState } from '../../../src/host/core/catalogue-state.js';
+import { CopyDiagnosis } from '../../../src/host/core/copy-diagnosis.js';
+import { CopyRules } from '../../../src/host/core/copy-rules.js';
+import type { DatabaseRules } from '../../../src/host/core/database-rules.js';
+import { HostCore } from '../../../src/host/core/host-core.js';
 import type {
   ClusterState,
   HostCoreOptions,
@@ -14,11 +14,11 @@ import type {
   HostInput,
   HostRequest,
   NameState,
-} from '../../../src/core/host/host-io.js';
-import { LeaderRules } from '../../../src/core/host/leader-rules.js';
-import { PlacementRules } from '../../../src/core/host/placement-rules.js';
-import { RemovalRules } from '../../../src/core/host/removal-rules.js';
-import { RestoreRules } from '../../../src/core/host/restore-rules.js';
+} from '../../../src/host/core/host-io.js';
+import { LeaderRules } from '../../../src/host/core/leader-rules.js';
+import { PlacementRules } from '../../../src/host/core/placement-rules.js';
+import { RemovalRules } from '../../../src/host/core/removal-rules.js';
+import { RestoreRules } from '../../../src/host/core/restore-rules.js';
 import { PairTable } from '../model/pair-table.js';
 import { Interned } from './interned.js';
 import { type Configuration, NAME } from './state.js';

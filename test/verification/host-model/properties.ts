@@ -1,4 +1,4 @@
-import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.js';
+import type { CatalogueCommand } from '../../../src/host/core/catalogue-records.js';
 
 /** What must hold in every run. */
 export const INVARIANTS = {

@@ -1,5 +1,5 @@
 import type { GroupNumber, NodeId } from '../../../src/base/names.js';
-import type { MemberStep } from '../../../src/core/membership/membership-view.js';
+import type { MemberStep } from '../../../src/replica/core/membership/membership-view.js';
 import { checkLostVote } from './invariants.js';
 import {
   type Configuration,

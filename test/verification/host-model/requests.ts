@@ -1,4 +1,4 @@
-import type { CatalogueCommand } from '../../../src/core/host/catalogue-records.js';
+import type { CatalogueCommand } from '../../../src/host/core/catalogue-records.js';
 import { checkCommittedRestore, checkPlannedChange } from './invariants.js';
 import { INVARIANTS } from './properties.js';
 import { foundGroup, outcomesOfStep } from './raft.js';

@@ -1,5 +1,5 @@
 import type { GroupNumber } from '../../../src/base/names.js';
-import type { Retry } from '../../../src/core/host/host-io.js';
+import type { Retry } from '../../../src/host/core/host-io.js';
 import { continueCall, endCall, offerRestoreSteps } from './calls.js';
 import { INVARIANTS } from './properties.js';
 import { closeReplica } from './raft.js';

@@ -1,7 +1,7 @@
 import type { HostVitals } from '../../../src/base/host-vitals.js';
-import { faultOf } from '../../../src/core/host/condition.js';
-import { type CopySymptoms, stuckAmong } from '../../../src/core/host/copy-diagnosis.js';
-import { NO_FOOTPRINT } from '../../../src/core/host/room.js';
+import { faultOf } from '../../../src/host/core/condition.js';
+import { type CopySymptoms, stuckAmong } from '../../../src/host/core/copy-diagnosis.js';
+import { NO_FOOTPRINT } from '../../../src/host/core/room.js';
 import { type Host, NAME } from './state.js';
 import type { World } from './world.js';
 

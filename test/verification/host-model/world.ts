@@ -1,7 +1,7 @@
 import type { GroupNumber, NodeId } from '../../../src/base/names.js';
-import { isDown } from '../../../src/core/host/condition.js';
-import type { HostEffect, HostFacts, HostInput, HostRequest, NameEvent } from '../../../src/core/host/host-io.js';
-import type { MembershipView } from '../../../src/core/membership/membership-view.js';
+import { isDown } from '../../../src/host/core/condition.js';
+import type { HostEffect, HostFacts, HostInput, HostRequest, NameEvent } from '../../../src/host/core/host-io.js';
+import type { MembershipView } from '../../../src/replica/core/membership/membership-view.js';
 import type { Operation } from './calls.js';
 import type { Interned } from './interned.js';
 import { checkRemoval } from './invariants.js';

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import type { Message } from '../../../src/base/messages.js';
 import { parseNodeId } from '../../../src/base/names.js';
-import { decodeMessage, encodeFrame, encodeMessage } from '../../../src/wire/election/codec.js';
-import { fromHex, readGoFrames, toHex } from '../../wire/fixtures.js';
+import { decodeMessage, encodeFrame, encodeMessage } from '../../../src/election/wire/codec.js';
+import { fromHex, readGoFrames, toHex } from '../../election/wire/fixtures.js';
 
 interface Answer {
   readonly fields?: Readonly<Record<string, unknown>>;

@@ -1,5 +1,5 @@
 // A log goes from a plain peer to a Node.js node and back (docs/internals/election.md, section 5). The plain peer is the model.
-// test/storage/vote-file/envelope.test.ts takes over files that Go graft really wrote.
+// test/election/storage/envelope.test.ts takes over files that Go graft really wrote.
 import { expect, test } from 'vitest';
 import { INTEROP, MixedCluster } from './mixed-cluster.js';
 import { PlainPeer } from './plain-peer.js';

@@ -1,7 +1,7 @@
 // docs/operations/migrating-from-go.md, step by step. The peers that are migrated from are the model (plain-graft.mjs).
 import { readFile } from 'node:fs/promises';
 import { expect, onTestFailed, test, vi } from 'vitest';
-import { decodeLog } from '../../../src/storage/vote-file/format.js';
+import { decodeLog } from '../../../src/election/storage/format.js';
 import { withoutMachineDelays } from '../../support/machine-delays.js';
 import { INTEROP, MixedCluster, type Mode } from './mixed-cluster.js';
 import { PlainPeer } from './plain-peer.js';

@@ -2,7 +2,7 @@
 // page cannot claim more than is so. Plain peers are the model (plain-graft.mjs).
 import { writeFile } from 'node:fs/promises';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
-import { encodeLog } from '../../../src/storage/vote-file/format.js';
+import { encodeLog } from '../../../src/election/storage/format.js';
 import { TcpProxy } from '../../transport/nats/tcp-proxy.js';
 import { violations } from '../processes/history.js';
 import { INTEROP, MixedCluster, type Mode, type Process } from './mixed-cluster.js';

@@ -8,7 +8,7 @@ import { connect, type NatsConnection } from 'nats';
 import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { decodeLog } from '../../../src/storage/vote-file/format.js';
+import { decodeLog } from '../../../src/election/storage/format.js';
 import { scratchDirectory } from '../../storage/scratch.js';
 import { CLUSTER } from './mixed-cluster.js';
 import { type PlainGraftOptions, PlainPeer, type PlainState } from './plain-peer.js';

@@ -2,10 +2,10 @@
 // the model.
 import { connect, type NatsConnection } from 'nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { MemoryLog } from '../../../src/election/storage/term-log.js';
+import { decodeMessage } from '../../../src/election/wire/codec.js';
 import { Node, type NodeOptions } from '../../../src/index.js';
-import { MemoryLog } from '../../../src/storage/vote-file/term-log.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { decodeMessage } from '../../../src/wire/election/codec.js';
 import { CLUSTER, MixedCluster } from './mixed-cluster.js';
 
 const LIMIT = { timeout: 20_000 };

@@ -1,7 +1,7 @@
 // Pools on JetStream whose servers have clocks that are far apart. No clock of a server has a part in a lease
 // (docs/internals/pools.md, rule J2), so it must not matter which of them takes the writes.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { joinAndLead, watchLeases } from '../../pool/jetstream/members.js';
+import { joinAndLead, watchLeases } from '../../pool/buckets/jetstream/members.js';
 import { JetstreamCluster } from '../../support/jetstream-cluster.js';
 
 const LIMIT = { timeout: 60_000 };

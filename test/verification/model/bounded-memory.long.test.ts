@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import type { Message } from '../../../src/base/messages.js';
-import type { Effect } from '../../../src/core/election/effects.js';
+import type { Effect } from '../../../src/election/core/effects.js';
 import {
   heartbeat,
   heartbeatResponse,
@@ -16,7 +16,7 @@ import {
   timeoutNow,
   voteGrant,
   voteRequest,
-} from '../../core/election/electors.js';
+} from '../../election/core/electors.js';
 import { graphSize } from './graph-size.js';
 import { Elector } from './opened-model.js';
 

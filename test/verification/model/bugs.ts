@@ -1,7 +1,7 @@
-import type { Outcome } from '../../../src/core/election/effects.js';
-import { Elector } from '../../../src/core/election/elector.js';
-import type { Input } from '../../../src/core/election/inputs.js';
-import { VoterState } from '../../../src/core/election/voter-state.js';
+import type { Outcome } from '../../../src/election/core/effects.js';
+import { Elector } from '../../../src/election/core/elector.js';
+import type { Input } from '../../../src/election/core/inputs.js';
+import { VoterState } from '../../../src/election/core/voter-state.js';
 import {
   electorWith,
   WithLeaseDuringTransfer,
@@ -25,15 +25,15 @@ import {
   WithVotesFromMemory,
   WithVotesNotStoodBy,
   WithVotesTakenForPromises,
-} from '../../core/election/mutants/without.js';
+} from '../../election/core/mutants/without.js';
 import {
   WithGrantBeforeWrite,
   WithGrantsPresumed,
   WithStoredGrantIgnored,
   WithStoredGrantLoweredEarly,
   WithVoteGrantsPresumed,
-} from '../../core/election/mutants/without-grants.js';
-import { WithOldRoundKept } from '../../core/election/mutants/without-rounds.js';
+} from '../../election/core/mutants/without-grants.js';
+import { WithOldRoundKept } from '../../election/core/mutants/without-rounds.js';
 import type { MakeElector } from './opened-elector.js';
 
 /** A voter state that waits for its former self for ever. */

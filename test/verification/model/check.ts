@@ -1,4 +1,4 @@
-import { Elector } from '../../../src/core/election/elector.js';
+import { Elector } from '../../../src/election/core/elector.js';
 import { Cluster } from './cluster.js';
 import type { Configuration } from './configuration.js';
 import { Continuation } from './continuation.js';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { Elector } from '../../../src/core/election/elector.js';
+import { Elector } from '../../../src/election/core/elector.js';
 import { COVER_BUGS, type CoverBug, findCoverBug } from '../cover-model/bugs.js';
 import type { CheckedCovers } from '../cover-model/check.js';
 import { COVER_CONFIGURATIONS, isCoverConfiguration } from '../cover-model/configurations.js';

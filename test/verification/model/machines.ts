@@ -1,11 +1,11 @@
 import { leaseDurationMs } from '../../../src/base/lease.js';
 import type { Message } from '../../../src/base/messages.js';
 import type { NodeId } from '../../../src/base/names.js';
-import type { Effect } from '../../../src/core/election/effects.js';
-import type { Elector } from '../../../src/core/election/elector.js';
-import type { Input } from '../../../src/core/election/inputs.js';
-import type { Settings } from '../../../src/core/election/options.js';
-import type { Recovered } from '../../../src/core/election/voter-state.js';
+import type { Effect } from '../../../src/election/core/effects.js';
+import type { Elector } from '../../../src/election/core/elector.js';
+import type { Input } from '../../../src/election/core/inputs.js';
+import type { Settings } from '../../../src/election/core/options.js';
+import type { Recovered } from '../../../src/election/core/voter-state.js';
 import { type Configuration, grantsVote } from './configuration.js';
 import type { Histories, Note } from './history.js';
 import { passTime } from './instants.js';

@@ -1,7 +1,7 @@
 // Exhaustive exploration of small clusters of real electors (docs/internals/verification.md). The large ones run by
 // `npm run model -- --ci`; these are small enough to run with every test.
 import { describe, expect, test, vi } from 'vitest';
-import { Elector } from '../../../src/core/election/elector.js';
+import { Elector } from '../../../src/election/core/elector.js';
 import { rounds, variants } from '../../support/rounds.js';
 import { seededRandom } from '../../support/seeded-random.js';
 import { BUGS } from './bugs.js';

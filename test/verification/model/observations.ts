@@ -1,7 +1,7 @@
 import type { Message, Term } from '../../../src/base/messages.js';
-import type { Effect } from '../../../src/core/election/effects.js';
-import type { Elector } from '../../../src/core/election/elector.js';
-import type { Recovered } from '../../../src/core/election/voter-state.js';
+import type { Effect } from '../../../src/election/core/effects.js';
+import type { Elector } from '../../../src/election/core/elector.js';
+import type { Recovered } from '../../../src/election/core/voter-state.js';
 import type { Note } from './history.js';
 
 const NOW = Object.freeze({ nowMs: 0, wallMs: 0 });

@@ -1,4 +1,4 @@
-import type { Elector } from '../../../src/core/election/elector.js';
+import type { Elector } from '../../../src/election/core/elector.js';
 
 /**
  * An elector whose private fields can be read: the model runs a copy of the compiled core in which `#name` is spelled

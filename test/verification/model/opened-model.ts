@@ -14,6 +14,6 @@ export const { putToRest }: typeof import('./rest.js') = await import(`${from}/r
 export const { StepCache }: typeof import('./step-cache.js') = await import(`${from}/step-cache.js`);
 export const { Symmetry }: typeof import('./symmetry.js') = await import(`${from}/symmetry.js`);
 export const { tell }: typeof import('./story.js') = await import(`${from}/story.js`);
-export const { Elector }: typeof import('../../../src/core/election/elector.js') = await import(
-  `${home}/src/core/election/elector.js`
+export const { Elector }: typeof import('../../../src/election/core/elector.js') = await import(
+  `${home}/src/election/core/elector.js`
 );

@@ -1,6 +1,6 @@
 // That a leader stays reachable from every state, against a search that takes no shortcuts.
 import { expect, test } from 'vitest';
-import { Elector } from '../../../src/core/election/elector.js';
+import { Elector } from '../../../src/election/core/elector.js';
 import type { Cluster } from './cluster.js';
 import { configurationNamed } from './configurations.js';
 import * as opened from './opened-model.js';

@@ -1,10 +1,10 @@
 import type { Instant } from '../../../src/base/instants.js';
 import type { Message, Term, WriteNumber } from '../../../src/base/messages.js';
 import type { State } from '../../../src/base/states.js';
-import { type Effect, type Persist, receiverOf, type Sending } from '../../../src/core/election/effects.js';
-import { Elector } from '../../../src/core/election/elector.js';
-import type { Input } from '../../../src/core/election/inputs.js';
-import type { Recovered } from '../../../src/core/election/voter-state.js';
+import { type Effect, type Persist, receiverOf, type Sending } from '../../../src/election/core/effects.js';
+import { Elector } from '../../../src/election/core/elector.js';
+import type { Input } from '../../../src/election/core/inputs.js';
+import type { Recovered } from '../../../src/election/core/voter-state.js';
 import { type Configuration, grantsVote } from './configuration.js';
 import { MOST_WAKES, ticksToLeader } from './continuation.js';
 import { Histories } from './history.js';

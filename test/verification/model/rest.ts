@@ -1,4 +1,4 @@
-import type { Elector } from '../../../src/core/election/elector.js';
+import type { Elector } from '../../../src/election/core/elector.js';
 import { passTime } from './instants.js';
 import type { IsShared } from './object-graph.js';
 import { opened } from './opened-elector.js';

@@ -1,7 +1,7 @@
 import { parseNodeId } from '../../../src/base/names.js';
-import type { Persist } from '../../../src/core/election/effects.js';
-import { type Settings, settle } from '../../../src/core/election/options.js';
-import type { Recovered } from '../../../src/core/election/voter-state.js';
+import type { Persist } from '../../../src/election/core/effects.js';
+import { type Settings, settle } from '../../../src/election/core/options.js';
+import type { Recovered } from '../../../src/election/core/voter-state.js';
 import type { Configuration } from './configuration.js';
 
 /** The settings of every voter, called a, b, c and so on, in its process number `incarnation`. */

@@ -1,5 +1,5 @@
 import type { Message } from '../../../src/base/messages.js';
-import { FollowerProgress } from '../../../src/core/election/follower-progress.js';
+import { FollowerProgress } from '../../../src/election/core/follower-progress.js';
 import type { Histories } from './history.js';
 import type { Machine, Machines } from './machines.js';
 import type { Flight, Network } from './network.js';

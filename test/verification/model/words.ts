@@ -1,5 +1,5 @@
 import type { Message } from '../../../src/base/messages.js';
-import type { Effect } from '../../../src/core/election/effects.js';
+import type { Effect } from '../../../src/election/core/effects.js';
 import type { VoterStep } from './story.js';
 
 /** What happens to a voter. */

@@ -10,7 +10,7 @@ import {
   WithoutStartWait,
   WithVotesSeenAtOnce,
   WithWordsOfAnyEpoch,
-} from '../../core/pool/mutants/without.js';
+} from '../../pool/core/mutants/without.js';
 import type { Makers } from './places.js';
 
 /** Voters or members without one rule, and the configuration whose exploration shows the harm. */

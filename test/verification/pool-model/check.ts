@@ -1,5 +1,5 @@
-import { MemberRules } from '../../../src/core/pool/member/member-rules.js';
-import { VoterRules } from '../../../src/core/pool/voter/voter-rules.js';
+import { MemberRules } from '../../../src/pool/core/member/member-rules.js';
+import { VoterRules } from '../../../src/pool/core/voter/voter-rules.js';
 import { type Exploration, explore, type Found } from '../model/explorer.js';
 import type { PoolConfiguration } from './configuration.js';
 import type { Makers } from './places.js';

@@ -1,11 +1,11 @@
 import { parseNodeId } from '../../../src/base/names.js';
 import { quorumSize } from '../../../src/base/quorum.js';
-import type { Introduction, ListMessage, VoterList } from '../../../src/core/pool/messages.js';
-import { parseVoterSettings } from '../../../src/core/pool/options.js';
-import { isSameList } from '../../../src/core/pool/reconfiguration/voter-sets.js';
-import { VoterDurableState } from '../../../src/core/pool/voter/journal.js';
-import type { VoterInput } from '../../../src/core/pool/voter/voter-io.js';
-import type { VoterRules } from '../../../src/core/pool/voter/voter-rules.js';
+import type { Introduction, ListMessage, VoterList } from '../../../src/pool/core/messages.js';
+import { parseVoterSettings } from '../../../src/pool/core/options.js';
+import { isSameList } from '../../../src/pool/core/reconfiguration/voter-sets.js';
+import { VoterDurableState } from '../../../src/pool/core/voter/journal.js';
+import type { VoterInput } from '../../../src/pool/core/voter/voter-io.js';
+import type { VoterRules } from '../../../src/pool/core/voter/voter-rules.js';
 import { copyGraph, type Fields, visitGraph, writeGraph } from '../model/object-graph.js';
 import type { Makers } from './places.js';
 

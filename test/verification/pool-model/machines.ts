@@ -1,8 +1,8 @@
-import type { MemberEffect } from '../../../src/core/pool/member-io.js';
-import type { Answer, Frame, Invitation } from '../../../src/core/pool/messages.js';
-import type { VoterSettings } from '../../../src/core/pool/options.js';
-import type { VoterEffect } from '../../../src/core/pool/voter/voter-io.js';
-import type { MemberCommand, VoterCommand } from '../../core/pool/commands.js';
+import type { MemberEffect } from '../../../src/pool/core/member-io.js';
+import type { Answer, Frame, Invitation } from '../../../src/pool/core/messages.js';
+import type { VoterSettings } from '../../../src/pool/core/options.js';
+import type { VoterEffect } from '../../../src/pool/core/voter/voter-io.js';
+import type { MemberCommand, VoterCommand } from '../../pool/core/commands.js';
 import type { FlightSets } from '../model/flight-sets.js';
 import { passTime } from '../model/instants.js';
 import { copyGraph, writeGraph } from '../model/object-graph.js';

@@ -8,6 +8,6 @@ export const { checkPool, makersWith }: typeof import('./check.js') = await impo
 export const { PoolCluster }: typeof import('./pool-cluster.js') = await import(`${from}/pool-cluster.js`);
 export const { tellPool }: typeof import('./story.js') = await import(`${from}/story.js`);
 export const { exploreLists }: typeof import('./lists.js') = await import(`${from}/lists.js`);
-export const { WithFenceOfOneVoter }: typeof import('../../core/pool/mutants/without.js') = await import(
-  `${from}/../../core/pool/mutants/without.js`
+export const { WithFenceOfOneVoter }: typeof import('../../pool/core/mutants/without.js') = await import(
+  `${from}/../../pool/core/mutants/without.js`
 );

@@ -1,5 +1,5 @@
-import type { MemberRules } from '../../../src/core/pool/member/member-rules.js';
-import type { VoterRules } from '../../../src/core/pool/voter/voter-rules.js';
+import type { MemberRules } from '../../../src/pool/core/member/member-rules.js';
+import type { VoterRules } from '../../../src/pool/core/voter/voter-rules.js';
 
 // Private names can be read, as the model runs a copy of the compiled core in which `#name` is spelled `$name`
 // (scripts/model/compile.mjs).

@@ -1,14 +1,14 @@
 import { parseNodeId } from '../../../src/base/names.js';
 import { quorumSize } from '../../../src/base/quorum.js';
 import type { Rng } from '../../../src/base/random.js';
-import { parseElectionName, parsePoolName } from '../../../src/core/pool/ids.js';
-import type { MemberRules } from '../../../src/core/pool/member/member-rules.js';
-import type { MemberRulesOptions } from '../../../src/core/pool/member-io.js';
-import type { Invitation } from '../../../src/core/pool/messages.js';
-import { parseVoterSettings, type VoterSettings } from '../../../src/core/pool/options.js';
-import { type JournalRecord, VoterDurableState } from '../../../src/core/pool/voter/journal.js';
-import type { VoterRulesOptions } from '../../../src/core/pool/voter/voter-io.js';
-import type { VoterRules } from '../../../src/core/pool/voter/voter-rules.js';
+import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.js';
+import type { MemberRules } from '../../../src/pool/core/member/member-rules.js';
+import type { MemberRulesOptions } from '../../../src/pool/core/member-io.js';
+import type { Invitation } from '../../../src/pool/core/messages.js';
+import { parseVoterSettings, type VoterSettings } from '../../../src/pool/core/options.js';
+import { type JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.js';
+import type { VoterRulesOptions } from '../../../src/pool/core/voter/voter-io.js';
+import type { VoterRules } from '../../../src/pool/core/voter/voter-rules.js';
 import type { PoolConfiguration } from './configuration.js';
 
 export const POOL = parsePoolName('pool');

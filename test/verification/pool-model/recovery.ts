@@ -1,4 +1,4 @@
-import { DEFAULT_VOTER_OPTIONS, intervalsOf } from '../../../src/core/pool/options.js';
+import { DEFAULT_VOTER_OPTIONS, intervalsOf } from '../../../src/pool/core/options.js';
 import { copyWords, StateStore } from '../model/state-store.js';
 import type { PoolCluster } from './pool-cluster.js';
 

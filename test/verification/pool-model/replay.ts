@@ -1,12 +1,12 @@
 import type { Instant } from '../../../src/base/instants.js';
-import type { MemberRules } from '../../../src/core/pool/member/member-rules.js';
-import type { MemberEffect } from '../../../src/core/pool/member-io.js';
-import type { Answer, Frame, Invitation } from '../../../src/core/pool/messages.js';
-import type { VoterSettings } from '../../../src/core/pool/options.js';
-import type { JournalRecord, VoterDurableState } from '../../../src/core/pool/voter/journal.js';
-import type { VoterEffect } from '../../../src/core/pool/voter/voter-io.js';
-import type { VoterRules } from '../../../src/core/pool/voter/voter-rules.js';
-import type { MemberCommand, VoterCommand } from '../../core/pool/commands.js';
+import type { MemberRules } from '../../../src/pool/core/member/member-rules.js';
+import type { MemberEffect } from '../../../src/pool/core/member-io.js';
+import type { Answer, Frame, Invitation } from '../../../src/pool/core/messages.js';
+import type { VoterSettings } from '../../../src/pool/core/options.js';
+import type { JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.js';
+import type { VoterEffect } from '../../../src/pool/core/voter/voter-io.js';
+import type { VoterRules } from '../../../src/pool/core/voter/voter-rules.js';
+import type { MemberCommand, VoterCommand } from '../../pool/core/commands.js';
 import type { PoolConfiguration } from './configuration.js';
 import { bound, fallingToken, overlap } from './invariants.js';
 import {

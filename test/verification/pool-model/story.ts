@@ -1,4 +1,4 @@
-import type { Answer, Frame, Invitation } from '../../../src/core/pool/messages.js';
+import type { Answer, Frame, Invitation } from '../../../src/pool/core/messages.js';
 import type { Step } from '../model/cluster.js';
 import type { Harm, Violation } from '../model/explorer.js';
 import { CRASH, INVITED, MESSAGE, START, STEP_DOWN, WAKE, WRITTEN } from './machines.js';

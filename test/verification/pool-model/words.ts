@@ -1,4 +1,4 @@
-import type { Answer, Frame, Invitation } from '../../../src/core/pool/messages.js';
+import type { Answer, Frame, Invitation } from '../../../src/pool/core/messages.js';
 import type { PoolStoryStep } from './story.js';
 
 /** Describes a step. `tick` is the number of the tick that it may begin. */

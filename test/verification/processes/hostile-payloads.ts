@@ -1,5 +1,5 @@
+import { encodeMessage, MAX_PAYLOAD_BYTES } from '../../../src/election/wire/codec.js';
 import { type Message, parseNodeId } from '../../../src/transport/index.js';
-import { encodeMessage, MAX_PAYLOAD_BYTES } from '../../../src/wire/election/codec.js';
 import { seededRandom } from '../../support/seeded-random.js';
 
 const stranger = parseNodeId('stranger');

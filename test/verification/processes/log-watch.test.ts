@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
-import { encodeLog } from '../../../src/storage/vote-file/format.js';
+import { encodeLog } from '../../../src/election/storage/format.js';
 import { LogWatch } from './log-watch.js';
 
 /** Generous: the machine may be busy. */

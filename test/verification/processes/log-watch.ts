@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { GraftError } from '../../../src/base/errors.js';
-import { decodeLog } from '../../../src/storage/vote-file/format.js';
+import { decodeLog } from '../../../src/election/storage/format.js';
 import type { Sighting } from './history.js';
 
 const INTERVAL_MS = 20;

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect } from 'vitest';
-import { decodeLog } from '../../../src/storage/vote-file/format.js';
+import { decodeLog } from '../../../src/election/storage/format.js';
 import { STURDY } from '../../support/machine-delays.js';
 import type { Member } from './member.js';
 import { PATIENT, scenario } from './scenario.js';

@@ -1,5 +1,5 @@
-import { type CopyFinding, type EarlierDecisions, SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
-import type { RosterMember } from '../../../src/core/membership/seats.js';
+import type { RosterMember } from '../../../src/election/core/seats.js';
+import { type CopyFinding, type EarlierDecisions, SurvivingCopy } from '../../../src/host/core/surviving-copies.js';
 import { type CheckReplicasOptions, checkReplicas } from './check.js';
 import { COMPARISON_BUGS } from './comparison-bugs.js';
 import { replicaConfigurationNamed } from './configurations.js';

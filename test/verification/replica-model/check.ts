@@ -1,7 +1,7 @@
-import { SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
-import { RaftGroup } from '../../../src/core/raft/raft-group.js';
-import { recoveryRecords } from '../../../src/core/raft/recovery.js';
-import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
+import { SurvivingCopy } from '../../../src/host/core/surviving-copies.js';
+import { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
+import { recoveryRecords } from '../../../src/replica/core/raft/recovery.js';
+import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../src/replica/core/replication/replicator.js';
 import { type Exploration, explore, type Found } from '../model/explorer.js';
 import { ComparisonCluster } from './comparison-cluster.js';
 import type { ComparisonClasses } from './comparison-members.js';

@@ -1,10 +1,10 @@
 // Every order in which a follower receives entries and snapshots, flushes, applies, compacts and crashes. It begins with
 // entries of a deposed leader. Each entry has a segment of its own, which is the worst case for a compaction.
 import { expect, test } from 'vitest';
-import { removableUpTo } from '../../../src/core/replication/compaction.js';
-import { DurableLog } from '../../../src/core/replication/durable-log.js';
-import type { LogPosition, LogRecord } from '../../../src/core/replication/log.js';
-import { openLog } from '../../../src/core/replication/log-view.js';
+import { removableUpTo } from '../../../src/replica/core/replication/compaction.js';
+import { DurableLog } from '../../../src/replica/core/replication/durable-log.js';
+import type { LogPosition, LogRecord } from '../../../src/replica/core/replication/log.js';
+import { openLog } from '../../../src/replica/core/replication/log-view.js';
 import { type Explorable, explore } from '../model/explorer.js';
 
 const INDEXES = [1, 2, 3, 4];

@@ -1,10 +1,10 @@
 // Mutants of the comparison, each without one part of rule 46 (machine versions) or rule 47 (checksums).
 import type { NodeId } from '../../../src/base/names.js';
-import { ReplicaComparison } from '../../../src/core/raft/comparison.js';
-import type { ComparisonRound } from '../../../src/core/raft/comparison-io.js';
-import { type ChecksumSample, DivergenceCheck } from '../../../src/core/raft/divergence.js';
-import { MachineVersions } from '../../../src/core/raft/machine-versions.js';
-import type { Comparison } from '../../../src/core/replication/messages.js';
+import { ReplicaComparison } from '../../../src/replica/core/raft/comparison.js';
+import type { ComparisonRound } from '../../../src/replica/core/raft/comparison-io.js';
+import { type ChecksumSample, DivergenceCheck } from '../../../src/replica/core/raft/divergence.js';
+import { MachineVersions } from '../../../src/replica/core/raft/machine-versions.js';
+import type { Comparison } from '../../../src/replica/core/replication/messages.js';
 import { COMPARISON_INVARIANTS } from './comparison-cluster.js';
 
 type Samples = readonly ChecksumSample[];

@@ -1,6 +1,6 @@
-import type { ReplicaComparison } from '../../../src/core/raft/comparison.js';
-import type { RaftEffect, RaftInput } from '../../../src/core/raft/raft-io.js';
-import type { Comparison } from '../../../src/core/replication/messages.js';
+import type { ReplicaComparison } from '../../../src/replica/core/raft/comparison.js';
+import type { RaftEffect, RaftInput } from '../../../src/replica/core/raft/raft-io.js';
+import type { Comparison } from '../../../src/replica/core/replication/messages.js';
 import type { Step, Visit } from '../model/cluster.js';
 import type { Explorable } from '../model/explorer.js';
 import { copyGraph, writeGraph } from '../model/object-graph.js';

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/base/names.js';
-import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../src/core/raft/raft-io.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
+import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
 import type { DiskBounds, ReplicaConfiguration } from './configurations.js';
 import { between, ExchangeCluster, idOf, isUpToDate, type Machine, type Move, type World } from './exchange-cluster.js';
 

@@ -1,4 +1,4 @@
-import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
 import type { LeaseBounds, ReplicaConfiguration } from './configurations.js';
 import { between, ExchangeCluster, idOf, type Machine, type Move, TIMINGS, type World } from './exchange-cluster.js';
 

@@ -1,4 +1,4 @@
-import type { ReplicatorParts } from '../../../src/core/replication/replicator.js';
+import type { ReplicatorParts } from '../../../src/replica/core/replication/replicator.js';
 import type { FlightSets } from '../model/flight-sets.js';
 import { copyGraph, hasFields, isObject, objectsOf, writeGraph } from '../model/object-graph.js';
 import { PairMap } from '../model/pair-table.js';

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/base/names.js';
-import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
 import type { MemberBounds, ReplicaConfiguration } from './configurations.js';
 import {
   between,

@@ -7,11 +7,11 @@ import { replicaConfigurationNamed } from './configurations.js';
 // The explorer needs the opened core, whose private names can be read.
 const from = compiledModelDir();
 const { checkReplicas }: typeof import('./check.js') = await import(`${from}/test/verification/replica-model/check.js`);
-const mutants: typeof import('../../core/raft/mutants/without.js') = await import(
-  `${from}/test/core/raft/mutants/without.js`
+const mutants: typeof import('../../replica/core/raft/mutants/without.js') = await import(
+  `${from}/test/replica/core/raft/mutants/without.js`
 );
-const recoveries: typeof import('../../core/raft/mutants/recoveries.js') = await import(
-  `${from}/test/core/raft/mutants/recoveries.js`
+const recoveries: typeof import('../../replica/core/raft/mutants/recoveries.js') = await import(
+  `${from}/test/replica/core/raft/mutants/recoveries.js`
 );
 
 test('mutant: an entry is lost if a leader changes the members before its first commit', { timeout: 120_000 }, () => {

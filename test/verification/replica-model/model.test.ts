@@ -4,17 +4,17 @@
  */
 import { expect, test } from 'vitest';
 import { compiledModelDir } from '../../../scripts/model/compile.mjs';
-import type { ReplicationState } from '../../../src/core/replication/replication-state.js';
+import type { ReplicationState } from '../../../src/replica/core/replication/replication-state.js';
 import { replicaConfigurationNamed } from './configurations.js';
 
 // The explorer needs the opened core, whose private names can be read.
 const from = compiledModelDir();
 const { checkReplicas }: typeof import('./check.js') = await import(`${from}/test/verification/replica-model/check.js`);
-const mutants: typeof import('../../core/replication/mutants/without.js') = await import(
-  `${from}/test/core/replication/mutants/without.js`
+const mutants: typeof import('../../replica/core/replication/mutants/without.js') = await import(
+  `${from}/test/replica/core/replication/mutants/without.js`
 );
-const groupMutants: typeof import('../../core/raft/mutants/without.js') = await import(
-  `${from}/test/core/raft/mutants/without.js`
+const groupMutants: typeof import('../../replica/core/raft/mutants/without.js') = await import(
+  `${from}/test/replica/core/raft/mutants/without.js`
 );
 
 test('in every state that two leaders can bring about, the replicas have committed the same', () => {

@@ -1,11 +1,20 @@
 import { type NodeId, parseNodeId } from '../../../src/base/names.js';
-import { Configuration } from '../../../src/core/membership/configuration.js';
-import { Electorate } from '../../../src/core/membership/electorate.js';
-import { type HardState, hardStateOf, type LogPosition, type LogRecord } from '../../../src/core/replication/log.js';
-import { openLog } from '../../../src/core/replication/log-view.js';
-import type { LogMessage } from '../../../src/core/replication/messages.js';
-import type { ReplicatorEffect } from '../../../src/core/replication/replication-state.js';
-import { Replicator, type ReplicatorInput, type ReplicatorParts } from '../../../src/core/replication/replicator.js';
+import { Electorate } from '../../../src/election/core/electorate.js';
+import { Configuration } from '../../../src/replica/core/membership/configuration.js';
+import {
+  type HardState,
+  hardStateOf,
+  type LogPosition,
+  type LogRecord,
+} from '../../../src/replica/core/replication/log.js';
+import { openLog } from '../../../src/replica/core/replication/log-view.js';
+import type { LogMessage } from '../../../src/replica/core/replication/messages.js';
+import type { ReplicatorEffect } from '../../../src/replica/core/replication/replication-state.js';
+import {
+  Replicator,
+  type ReplicatorInput,
+  type ReplicatorParts,
+} from '../../../src/replica/core/replication/replicator.js';
 
 export const VOTERS: readonly NodeId[] = ['a', 'b', 'c'].map((id) => parseNodeId(id));
 const ELECTORATE = Object.freeze(new Electorate({ voters: VOTERS, size: VOTERS.length }));

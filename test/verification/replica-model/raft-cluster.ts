@@ -1,4 +1,4 @@
-import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
 import type { Step, Visit } from '../model/cluster.js';
 import type { Explorable } from '../model/explorer.js';
 import { FlightSets } from '../model/flight-sets.js';

@@ -1,10 +1,10 @@
 import type { Message } from '../../../src/base/messages.js';
-import { type Settings, settle } from '../../../src/core/election/options.js';
-import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../src/core/raft/raft-io.js';
-import type { LogPosition } from '../../../src/core/replication/log.js';
-import { openLog } from '../../../src/core/replication/log-view.js';
-import type { LogMessage } from '../../../src/core/replication/messages.js';
+import { type Settings, settle } from '../../../src/election/core/options.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
+import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
+import type { LogPosition } from '../../../src/replica/core/replication/log.js';
+import { openLog } from '../../../src/replica/core/replication/log-view.js';
+import type { LogMessage } from '../../../src/replica/core/replication/messages.js';
 import type { FlightSets } from '../model/flight-sets.js';
 import { copyGraph, writeGraph } from '../model/object-graph.js';
 import { PairMap } from '../model/pair-table.js';

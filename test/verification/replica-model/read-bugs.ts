@@ -1,4 +1,4 @@
-import * as mutants from '../../core/raft/mutants/reads.js';
+import * as mutants from '../../replica/core/raft/mutants/reads.js';
 import { STALE_READ } from './read-cluster.js';
 
 const ROWS = [

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../src/base/names.js';
-import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
-import type { RaftEffect } from '../../../src/core/raft/raft-io.js';
-import type { ReadRequest, ReadRoundAnswer } from '../../../src/core/replication/messages.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
+import type { RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
+import type { ReadRequest, ReadRoundAnswer } from '../../../src/replica/core/replication/messages.js';
 import type { ReadBounds, ReplicaConfiguration } from './configurations.js';
 import {
   between,

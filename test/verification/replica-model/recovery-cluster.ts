@@ -1,8 +1,8 @@
-import { clusterIdOf } from '../../../src/core/membership/roster.js';
-import type { SeatList } from '../../../src/core/membership/seats.js';
-import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../src/core/raft/raft-io.js';
-import type { recoveryRecords } from '../../../src/core/raft/recovery.js';
+import { clusterIdOf } from '../../../src/replica/core/membership/roster.js';
+import type { SeatList } from '../../../src/replica/core/membership/seats.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
+import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
+import type { recoveryRecords } from '../../../src/replica/core/raft/recovery.js';
 import type { RecoveryBounds, ReplicaConfiguration } from './configurations.js';
 import {
   between,

@@ -1,8 +1,8 @@
 import { type NodeId, parseNodeId } from '../../../src/base/names.js';
-import { findMember } from '../../../src/core/membership/roster.js';
-import type { SeatList } from '../../../src/core/membership/seats.js';
-import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
-import type { RaftEffect } from '../../../src/core/raft/raft-io.js';
+import { findMember } from '../../../src/replica/core/membership/roster.js';
+import type { SeatList } from '../../../src/replica/core/membership/seats.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
+import type { RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
 import type { ReleaseBounds, ReplicaConfiguration } from './configurations.js';
 import {
   between,

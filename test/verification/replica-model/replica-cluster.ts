@@ -1,6 +1,6 @@
-import { candidateOf, mayVoteFor } from '../../../src/core/raft/candidate.js';
-import type { LogPosition } from '../../../src/core/replication/log.js';
-import type { ReplicatorParts } from '../../../src/core/replication/replicator.js';
+import { candidateOf, mayVoteFor } from '../../../src/replica/core/raft/candidate.js';
+import type { LogPosition } from '../../../src/replica/core/replication/log.js';
+import type { ReplicatorParts } from '../../../src/replica/core/replication/replicator.js';
 import type { Step, Visit } from '../model/cluster.js';
 import type { Explorable } from '../model/explorer.js';
 import { FlightSets } from '../model/flight-sets.js';

@@ -1,9 +1,12 @@
-import { RAFT_PARTS, RaftGroup, type RaftParts } from '../../../src/core/raft/raft-group.js';
-import type { RaftGroupOptions } from '../../../src/core/raft/raft-state.js';
-import { type IncomingSnapshot, IncomingSnapshots } from '../../../src/core/raft/snapshots/incoming-snapshots.js';
-import { OutgoingSnapshots } from '../../../src/core/raft/snapshots/outgoing-snapshots.js';
-import type { SnapshotPart } from '../../../src/core/replication/messages.js';
-import { SnapshotInbox } from '../../../src/core/replication/snapshot-inbox.js';
+import { RAFT_PARTS, RaftGroup, type RaftParts } from '../../../src/replica/core/raft/raft-group.js';
+import type { RaftGroupOptions } from '../../../src/replica/core/raft/raft-state.js';
+import {
+  type IncomingSnapshot,
+  IncomingSnapshots,
+} from '../../../src/replica/core/raft/snapshots/incoming-snapshots.js';
+import { OutgoingSnapshots } from '../../../src/replica/core/raft/snapshots/outgoing-snapshots.js';
+import type { SnapshotPart } from '../../../src/replica/core/replication/messages.js';
+import { SnapshotInbox } from '../../../src/replica/core/replication/snapshot-inbox.js';
 import type { ReplicaBug } from './bugs.js';
 import { SNAPSHOT_INVARIANTS } from './snapshot-machines.js';
 

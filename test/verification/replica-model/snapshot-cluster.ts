@@ -1,5 +1,5 @@
-import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
-import type { SnapshotMessage } from '../../../src/core/raft/snapshots/snapshot-io.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
+import type { SnapshotMessage } from '../../../src/replica/core/raft/snapshots/snapshot-io.js';
 import type { Step, Visit } from '../model/cluster.js';
 import type { Explorable } from '../model/explorer.js';
 import { copyGraph, writeGraph } from '../model/object-graph.js';

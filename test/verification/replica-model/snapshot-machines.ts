@@ -1,18 +1,18 @@
 import { GraftError } from '../../../src/base/errors.js';
 import type { Message } from '../../../src/base/messages.js';
-import { settle } from '../../../src/core/election/options.js';
-import type { RaftGroup } from '../../../src/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../src/core/raft/raft-io.js';
-import { STALLED_AFTER_MS } from '../../../src/core/raft/snapshots/incoming-snapshots.js';
+import { settle } from '../../../src/election/core/options.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
+import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
+import { STALLED_AFTER_MS } from '../../../src/replica/core/raft/snapshots/incoming-snapshots.js';
 import type {
   ReceiverEvent,
   ReceiverTask,
   SenderResult,
   SenderTask,
   SnapshotMessage,
-} from '../../../src/core/raft/snapshots/snapshot-io.js';
-import type { LogPosition } from '../../../src/core/replication/log.js';
-import { openLog } from '../../../src/core/replication/log-view.js';
+} from '../../../src/replica/core/raft/snapshots/snapshot-io.js';
+import type { LogPosition } from '../../../src/replica/core/replication/log.js';
+import { openLog } from '../../../src/replica/core/replication/log-view.js';
 import { EMPTY_DISK, flush, idOf, type PlaceStorage, SEATS, VOTERS } from './places.js';
 
 export const SNAPSHOT_INVARIANTS = {

@@ -1,11 +1,11 @@
-import type { RecoveryOutcome, SurvivingCopy } from '../../../src/core/host/surviving-copies.js';
-import { clusterIdOf, listOf, rosterOf } from '../../../src/core/membership/roster.js';
-import type { SeatList } from '../../../src/core/membership/seats.js';
-import { RaftGroup } from '../../../src/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../src/core/raft/raft-io.js';
-import { recoveryRecords } from '../../../src/core/raft/recovery.js';
-import type { LogRecord } from '../../../src/core/replication/log.js';
-import { openLog } from '../../../src/core/replication/log-view.js';
+import type { RecoveryOutcome, SurvivingCopy } from '../../../src/host/core/surviving-copies.js';
+import { clusterIdOf, listOf, rosterOf } from '../../../src/replica/core/membership/roster.js';
+import type { SeatList } from '../../../src/replica/core/membership/seats.js';
+import { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
+import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
+import { recoveryRecords } from '../../../src/replica/core/raft/recovery.js';
+import type { LogRecord } from '../../../src/replica/core/replication/log.js';
+import { openLog } from '../../../src/replica/core/replication/log-view.js';
 import type { ReplicaConfiguration, SurvivorBounds } from './configurations.js';
 import {
   type Disk,

@@ -1,8 +1,8 @@
 // Replicas share their election with nodes, and have fewer options. No message may advise one that they refuse.
 import { expect, test } from 'vitest';
-import { Replica } from '../../../src/host/index.js';
+import { Replica } from '../../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
-import { heartbeat } from '../../core/election/electors.js';
+import { heartbeat } from '../../election/core/electors.js';
 import { SimulatedReplicas, Tally } from './simulated-replicas.js';
 
 const ONLY_FOR_NODES = /observer|interop|thread|, size|cluster\.size|0 to 255|Add it there/;

@@ -3,7 +3,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { ReplicaLog } from '../../../src/replica/log/replica-log.js';
 import { ApplyQueue } from '../../../src/replica/machine/apply-queue.js';
 import { ReplicatedState } from '../../../src/replica/machine/replicated-state.js';
-import { decodeStateHeader, encodeStateHeader } from '../../../src/wire/replica/codec.js';
+import { decodeStateHeader, encodeStateHeader } from '../../../src/replica/wire/codec.js';
 import { type SimulatedReplica, SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,8 +1,8 @@
 // A replica whose elector or replicator has thrown stops leading at once, says why, and closes.
 import { once } from 'node:events';
 import { afterEach, expect, test, vi } from 'vitest';
-import { Elector } from '../../../src/core/election/elector.js';
-import { Replicator } from '../../../src/core/replication/replicator.js';
+import { Elector } from '../../../src/election/core/elector.js';
+import { Replicator } from '../../../src/replica/core/replication/replicator.js';
 import { ReplicaProcesses } from './replica-processes.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,8 +1,8 @@
 // The messages that proposals and reads cost. `npm run bench -- replicas` measures the time.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { CommitNotices } from '../../../src/replica/peers/commit-notices.js';
+import { decodeReplicaMessage } from '../../../src/replica/wire/codec.js';
 import { publishedIn } from '../../../src/testing/network/memory-channel.js';
-import { decodeReplicaMessage } from '../../../src/wire/replica/codec.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 
 /** Starts replicas, and notes the number of entries in each request that one follower is sent from then on. */

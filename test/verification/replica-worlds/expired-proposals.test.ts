@@ -1,6 +1,6 @@
 // Rule 26, exactly once: a command is refused if it comes too long after the entry that its replica knew of.
 import { afterEach, expect, test, vi } from 'vitest';
-import { RecentProposals } from '../../../src/core/replication/recent-proposals.js';
+import { RecentProposals } from '../../../src/replica/core/replication/recent-proposals.js';
 import { Reads } from '../../../src/replica/requests/reads.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 

@@ -1,6 +1,6 @@
 // Rule 25, transfer: a leader takes no more proposals and lets its heir catch up, before it asks the heir to stand.
 import { afterEach, expect, test, vi } from 'vitest';
-import { Replicator } from '../../../src/core/replication/replicator.js';
+import { Replicator } from '../../../src/replica/core/replication/replicator.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,6 +1,6 @@
 // Rule 22, lost disk: a replica with an empty directory has forgotten its term too.
 import { afterEach, expect, test, vi } from 'vitest';
-import { LeaderRole } from '../../../src/core/election/leader-role.js';
+import { LeaderRole } from '../../../src/election/core/leader-role.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,6 +1,6 @@
 // Rule 24, reads: on followers, and where clocks are not trusted.
 import { expect, test } from 'vitest';
-import { ReplicatedMap } from '../../../src/host/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { SimulatedReplicas, type Tally } from './simulated-replicas.js';
 

@@ -1,8 +1,8 @@
 // Rule 22, lost disk: a replica is replaced by one with an empty directory, while the old process is only cut off. The two
 // must never act for their id at once, one for the leader's lease and the other for a new election.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Elector } from '../../../src/core/election/elector.js';
-import { LeaderRole } from '../../../src/core/election/leader-role.js';
+import { Elector } from '../../../src/election/core/elector.js';
+import { LeaderRole } from '../../../src/election/core/leader-role.js';
 import { ReplicaProcesses } from './replica-processes.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,8 +1,8 @@
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { Replica } from '../../../src/host/index.js';
+import { decodeFrame, encodeFrame } from '../../../src/election/wire/codec.js';
+import { Replica } from '../../../src/replica/index.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
 import { seededRng } from '../../../src/testing/index.js';
-import { decodeFrame, encodeFrame } from '../../../src/wire/election/codec.js';
 import { StoryWorld } from '../simulation/story-world.js';
 import { Tally } from './simulated-replicas.js';
 

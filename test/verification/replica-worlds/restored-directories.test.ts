@@ -1,6 +1,6 @@
 // Rule 22, lost disk: an older copy of a directory has the right storage id, and lacks entries that it has acknowledged.
 import { afterEach, expect, test, vi } from 'vitest';
-import { Progress } from '../../../src/core/replication/progress.js';
+import { Progress } from '../../../src/replica/core/replication/progress.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());

@@ -2,8 +2,8 @@
 
 import { getEventListeners } from 'node:events';
 import { afterEach, expect, test, vi } from 'vitest';
-import type { ReplicaMessage } from '../../../src/core/replication/messages.js';
-import type { ReplicationOptions } from '../../../src/host/index.js';
+import type { ReplicaMessage } from '../../../src/replica/core/replication/messages.js';
+import type { ReplicationOptions } from '../../../src/replica/index.js';
 import { ReplicaChannel } from '../../../src/replica/peers/replica-channel.js';
 import { Callers } from '../../../src/replica/requests/callers.js';
 import { MAX_LINGER_MS } from '../../../src/replica/requests/proposal-pacer.js';

@@ -1,6 +1,6 @@
 import type { GraftError } from '../../../src/base/errors.js';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { type Entry, Replica, type ReplicationOptions, type StateMachine } from '../../../src/host/index.js';
+import { type Entry, Replica, type ReplicationOptions, type StateMachine } from '../../../src/replica/index.js';
 import { timePassed } from '../../../src/runtime/timeouts.js';
 import type { SimulatedDisk } from '../../../src/testing/disk/simulated-disk.js';
 import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';

@@ -1,6 +1,6 @@
 // Rule 25, transfer: a leader with a stalled disk hands over only if the others can elect a successor.
 import { afterEach, expect, test, vi } from 'vitest';
-import { StallProbe } from '../../../src/core/raft/stall-probe.js';
+import { StallProbe } from '../../../src/replica/core/raft/stall-probe.js';
 import { SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());

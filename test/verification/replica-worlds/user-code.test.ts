@@ -2,8 +2,8 @@
 // acknowledged, and must not be reported as INTERNAL.
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { withHiddenGrant } from '../../../src/core/replication/log.js';
-import { Replica } from '../../../src/host/index.js';
+import { withHiddenGrant } from '../../../src/replica/core/replication/log.js';
+import { Replica } from '../../../src/replica/index.js';
 import { ApplyQueue } from '../../../src/replica/machine/apply-queue.js';
 import { ReplicatedState } from '../../../src/replica/machine/replicated-state.js';
 import { Reads } from '../../../src/replica/requests/reads.js';

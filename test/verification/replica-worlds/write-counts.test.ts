@@ -1,8 +1,8 @@
 // Guards the counts in docs/internals/benchmarks.md, "What one write does".
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { RaftGroup } from '../../../src/core/raft/raft-group.js';
-import { SegmentedLog } from '../../../src/storage/segments/segmented-log.js';
+import { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
+import { SegmentedLog } from '../../../src/replica/storage/segmented-log.js';
 import { SimulatedDisk } from '../../../src/testing/disk/simulated-disk.js';
 import { seededRng } from '../../../src/testing/index.js';
 import { SimulatedReplicas } from './simulated-replicas.js';

@@ -1,11 +1,11 @@
-import type { BucketWords } from '../../../base/bucket-words.js';
 import { GraftError } from '../../../base/errors.js';
-import type { ElectionName, Session } from '../../../core/pool/ids.js';
-import type { ObservedWrite, SessionRecord } from '../../../core/pool/jetstream/records.js';
-import { decodeMetadata } from '../../../core/pool/profile.js';
 import type { Clock, Timers } from '../../../runtime/clock.js';
-import type { BucketReply } from '../../../transport/bucket-driver.js';
-import { decodeElectionRecord, decodeSessionRecord, electionKey, sessionKey } from '../../../wire/pool/bucket-json.js';
+import type { BucketReply } from '../../buckets/bucket-driver.js';
+import type { BucketWords } from '../../core/bucket-words.js';
+import type { ElectionName, Session } from '../../core/ids.js';
+import type { ObservedWrite, SessionRecord } from '../../core/jetstream/records.js';
+import { decodeMetadata } from '../../core/profile.js';
+import { decodeElectionRecord, decodeSessionRecord, electionKey, sessionKey } from '../../wire/bucket-json.js';
 import { type FoundLeader, type LeaderSource, sendUntilAnswered } from './leader-source.js';
 
 /** Lookups must not delay this member's renewals. */

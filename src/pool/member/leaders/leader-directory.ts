@@ -1,8 +1,8 @@
 import { GraftError } from '../../../base/errors.js';
-import type { ElectionName } from '../../../core/pool/ids.js';
-import { storedElections } from '../../../core/pool/shard-names.js';
 import type { Clock, Timers } from '../../../runtime/clock.js';
 import { onAbort, untilAborted } from '../../../runtime/timeouts.js';
+import type { ElectionName } from '../../core/ids.js';
+import { storedElections } from '../../core/shard-names.js';
 import type { FoundLeader, LeaderHint, LeaderSource } from './leader-source.js';
 
 /** The maximum number of elections that a member follows. Beyond it, the least recently used unwatched one is dropped. */

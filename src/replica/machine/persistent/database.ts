@@ -1,8 +1,8 @@
 import { causeText, GraftError } from '../../../base/errors.js';
-import type { Bookmark } from '../../../core/replication/resume-rules.js';
 import type { Clock } from '../../../runtime/clock.js';
-import { decodeBookmark, encodeBookmark } from '../../../wire/replica/persistent-formats.js';
+import type { Bookmark } from '../../core/replication/resume-rules.js';
 import { describeRefused, type Entry, isThenable } from '../../state-machine.js';
+import { decodeBookmark, encodeBookmark } from '../../wire/persistent-formats.js';
 import { DatabaseView, snapshotEnded } from './database-view.js';
 import type { PersistentStateMachine } from './persistent-state-machine.js';
 

@@ -1,7 +1,7 @@
 import { GraftError } from '../../../base/errors.js';
-import type { LogPosition } from '../../../core/replication/log.js';
-import type { SnapshotPlace, SnapshotReader } from '../../../storage/segments/log-storage.js';
-import { StateDigest } from '../../../storage/segments/snapshot-format.js';
+import type { LogPosition } from '../../core/replication/log.js';
+import type { SnapshotPlace, SnapshotReader } from '../../storage/log-storage.js';
+import { StateDigest } from '../../storage/snapshot-format.js';
 import type { Capture } from '../machine-snapshots.js';
 import { checkRepeated } from '../state-stream.js';
 import { type DatabaseView, UNREPEATABLE_ADVICE } from './database-view.js';

@@ -1,8 +1,8 @@
-import type { LogEntry, LogIndex, LogPosition } from '../../../core/replication/log.js';
-import type { Bookmark } from '../../../core/replication/resume-rules.js';
-import type { StateHeader } from '../../../wire/replica/codec.js';
-import { encodeBookmark } from '../../../wire/replica/persistent-formats.js';
+import type { LogEntry, LogIndex, LogPosition } from '../../core/replication/log.js';
+import type { Bookmark } from '../../core/replication/resume-rules.js';
 import type { CommandCodec } from '../../state-machine.js';
+import type { StateHeader } from '../../wire/codec.js';
+import { encodeBookmark } from '../../wire/persistent-formats.js';
 import { type AppliedProposal, type CommandOutcome, ReplicatedState, readHeader } from '../replicated-state.js';
 import { Database, type DatabaseDeps } from './database.js';
 import {

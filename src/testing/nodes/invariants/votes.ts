@@ -1,6 +1,6 @@
 import type { Message, PreVoteRequest } from '../../../base/messages.js';
 import { quorumSize } from '../../../base/quorum.js';
-import type { DurableState } from '../../../storage/vote-file/term-log.js';
+import type { DurableState } from '../../../election/storage/term-log.js';
 import { instant } from '../../engine/report.js';
 import type { Invariant, WorldEvent, WorldView } from '../events.js';
 import type { Plan } from '../plan.js';

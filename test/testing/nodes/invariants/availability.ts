@@ -1,4 +1,4 @@
-import { heartbeat, heartbeatResponse } from '../../../core/election/electors.js';
+import { heartbeat, heartbeatResponse } from '../../../election/core/electors.js';
 import type { HandMadeCase, HandMadeWorld } from './hand-made-world.js';
 
 const surplus = ['n0', 'n1', 'n2'].map((id) => ({ id, observer: false, priority: 1, rate: 1, position: 0 }));

@@ -11,7 +11,7 @@ import {
   timeoutNow,
   voteGrant,
   voteRequest,
-} from '../../../core/election/electors.js';
+} from '../../../election/core/electors.js';
 
 export const VOTERS = ['n0', 'n1', 'n2'] as const;
 

@@ -1,4 +1,4 @@
-import { heartbeatResponse } from '../../../core/election/electors.js';
+import { heartbeatResponse } from '../../../election/core/electors.js';
 import type { HandMadeCase } from './hand-made-world.js';
 
 const five = ['n0', 'n1', 'n2', 'n3', 'n4'].map((id) => ({ id, observer: false, priority: 1, rate: 1, position: 0 }));

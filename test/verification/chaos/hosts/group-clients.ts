@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ReplicaHost, ReplicatedMap } from '../../../../src/host/index.js';
+import type { ReplicaHost, ReplicatedMap } from '../../../../src/replica/index.js';
 import { nowUs } from '../../processes/clock.js';
 import type { HistoryFile } from '../history-file.js';
 import { drawOperation, type Operation, operateOnRegister } from '../map-clients.js';

@@ -1,7 +1,7 @@
 // A ReplicaHost with some clients, in a process of its own.
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ReplicaHost } from '../../../../src/host/index.js';
+import { ReplicaHost } from '../../../../src/replica/index.js';
 import { nowUs } from '../../processes/clock.js';
 import type { MemberAnswer } from '../member-life.js';
 import { type HostMemberSettings, joinTargets } from '../member-settings.js';

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 
 const { sourceDir, servers, clients, options } = JSON.parse(process.argv[2]);
-const { ReplicatedMap } = await import(`${sourceDir}/host/index.js`);
+const { ReplicatedMap } = await import(`${sourceDir}/replica/index.js`);
 const { NatsRpcDriver } = await import(`${sourceDir}/transport/nats/index.js`);
 
 function say(line) {

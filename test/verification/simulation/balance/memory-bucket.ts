@@ -1,7 +1,12 @@
 import type { Rng } from '../../../../src/base/random.js';
+import type {
+  BucketContext,
+  BucketDriver,
+  BucketEntry,
+  BucketReply,
+} from '../../../../src/pool/buckets/bucket-driver.js';
 import type { Clock } from '../../../../src/runtime/clock.js';
 import type { NodeClock } from '../../../../src/testing/clock/node-clock.js';
-import type { BucketContext, BucketDriver, BucketEntry, BucketReply } from '../../../../src/transport/bucket-driver.js';
 
 /** One direction of a connection: it delays messages and keeps their order, as TCP does. */
 export class Pipe {

@@ -1,19 +1,19 @@
 // The table of mutants: each is a subclass of what it replaces, and names invariants that there are.
 import { expect, test } from 'vitest';
-import * as elector from '../../../../src/core/election/elector.js';
-import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';
-import { VoterRules } from '../../../../src/core/pool/voter/voter-rules.js';
-import * as writer from '../../../../src/node/log-writer.js';
-import * as view from '../../../../src/node/status.js';
+import * as elector from '../../../../src/election/core/elector.js';
+import * as writer from '../../../../src/election/node/log-writer.js';
+import * as view from '../../../../src/election/node/status.js';
+import { MemberRules } from '../../../../src/pool/core/member/member-rules.js';
+import { VoterRules } from '../../../../src/pool/core/voter/voter-rules.js';
 import * as loop from '../../../../src/runtime/step-loop.js';
 import { GroupCommit } from '../../../../src/storage/wal/group-commit.js';
 import { drawPlan } from '../../../../src/testing/nodes/draw-plan.js';
 import { everyInvariant } from '../../../../src/testing/nodes/invariants/index.js';
 import { everyPoolInvariant } from '../../../../src/testing/pools/invariants.js';
 import { calmPoolPlan } from '../../../../src/testing/pools/plan.js';
-import * as electors from '../../../core/election/mutants/without.js';
-import * as grants from '../../../core/election/mutants/without-grants.js';
-import * as pools from '../../../core/pool/mutants/without.js';
+import * as electors from '../../../election/core/mutants/without.js';
+import * as grants from '../../../election/core/mutants/without-grants.js';
+import * as pools from '../../../pool/core/mutants/without.js';
 import { BUGS } from './bugs.js';
 import * as nodes from './nodes.js';
 import { POOL_BUGS } from './pool-bugs.js';
@@ -21,17 +21,17 @@ import * as poolParts from './pool-parts.js';
 
 /** The modules that bugs name. */
 const MODULES: Readonly<Record<string, Readonly<Record<string, object>>>> = {
-  'src/core/election/elector': elector,
+  'src/election/core/elector': elector,
   'src/runtime/step-loop': loop,
-  'src/node/log-writer': writer,
-  'src/node/status': view,
-  'test/core/election/mutants/without': electors,
-  'test/core/election/mutants/without-grants': grants,
+  'src/election/node/log-writer': writer,
+  'src/election/node/status': view,
+  'test/election/core/mutants/without': electors,
+  'test/election/core/mutants/without-grants': grants,
   'test/verification/simulation/bugs/nodes': nodes,
-  'src/core/pool/voter/voter-rules': { VoterRules },
-  'src/core/pool/member/member-rules': { MemberRules },
+  'src/pool/core/voter/voter-rules': { VoterRules },
+  'src/pool/core/member/member-rules': { MemberRules },
   'src/storage/wal/group-commit': { GroupCommit },
-  'test/core/pool/mutants/without': pools,
+  'test/pool/core/mutants/without': pools,
   'test/verification/simulation/bugs/pool-parts': poolParts,
 };
 

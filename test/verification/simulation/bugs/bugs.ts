@@ -35,15 +35,15 @@ export interface SoughtBug extends Omit<Bug, 'firstSeed'> {
 
 type Caught = Pick<Bug, 'breaks' | 'firstSeed' | 'withinSeeds'>;
 
-/** An elector of test/core/election/mutants/without.ts. */
+/** An elector of test/election/core/mutants/without.ts. */
 function elector(className: string, name: string, rule: string, caught: Caught): Bug {
-  const replaces = { module: 'src/core/election/elector', className: 'Elector' };
-  return { name, rule, replaces, by: { module: 'test/core/election/mutants/without', className }, ...caught };
+  const replaces = { module: 'src/election/core/elector', className: 'Elector' };
+  return { name, rule, replaces, by: { module: 'test/election/core/mutants/without', className }, ...caught };
 }
 
 /** An elector of without-grants.ts, which does harm only among unequal timings. */
 function unequal(className: string, name: string, rule: string, caught: Caught): Bug & SoughtBug {
-  const by = { module: 'test/core/election/mutants/without-grants', className };
+  const by = { module: 'test/election/core/mutants/without-grants', className };
   return { ...elector(className, name, rule, caught), by, isSoughtIn: hasUnequalTimings };
 }
 
@@ -53,8 +53,8 @@ function part(replaces: ClassAt, className: string, name: string, rule: string, 
 }
 
 const LOOP: ClassAt = { module: 'src/runtime/step-loop', className: 'StepLoop' };
-const WRITER: ClassAt = { module: 'src/node/log-writer', className: 'LogWriter' };
-const VIEW: ClassAt = { module: 'src/node/status', className: 'StatusView' };
+const WRITER: ClassAt = { module: 'src/election/node/log-writer', className: 'LogWriter' };
+const VIEW: ClassAt = { module: 'src/election/node/status', className: 'StatusView' };
 
 /** The mutants, each of which the worlds of the first seeds must catch. They are in no code that ships. */
 export const BUGS: readonly Bug[] = [

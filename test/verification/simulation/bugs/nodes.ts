@@ -1,7 +1,7 @@
 import type { Instant } from '../../../../src/base/instants.js';
-import type { Elector } from '../../../../src/core/election/elector.js';
-import { LogWriter, type LogWriterDeps } from '../../../../src/node/log-writer.js';
-import { StatusView } from '../../../../src/node/status.js';
+import type { Elector } from '../../../../src/election/core/elector.js';
+import { LogWriter, type LogWriterDeps } from '../../../../src/election/node/log-writer.js';
+import { StatusView } from '../../../../src/election/node/status.js';
 import type { Clock } from '../../../../src/runtime/clock.js';
 import { type StepHandler, StepLoop } from '../../../../src/runtime/step-loop.js';
 

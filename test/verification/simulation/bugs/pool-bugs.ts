@@ -3,13 +3,13 @@ import type { Bug, ClassAt, SoughtBug } from './bugs.js';
 
 type Caught = Pick<Bug, 'breaks' | 'firstSeed' | 'withinSeeds'>;
 
-const VOTER: ClassAt = { module: 'src/core/pool/voter/voter-rules', className: 'VoterRules' };
-const MEMBER: ClassAt = { module: 'src/core/pool/member/member-rules', className: 'MemberRules' };
+const VOTER: ClassAt = { module: 'src/pool/core/voter/voter-rules', className: 'VoterRules' };
+const MEMBER: ClassAt = { module: 'src/pool/core/member/member-rules', className: 'MemberRules' };
 const COMMIT: ClassAt = { module: 'src/storage/wal/group-commit', className: 'GroupCommit' };
 
-/** Makes a bug out of a class of test/core/pool/mutants/without.ts. */
+/** Makes a bug out of a class of test/pool/core/mutants/without.ts. */
 function mutant(replaces: ClassAt, className: string, name: string, rule: string, caught: Caught): Bug {
-  return { name, rule, replaces, by: { module: 'test/core/pool/mutants/without', className }, ...caught };
+  return { name, rule, replaces, by: { module: 'test/pool/core/mutants/without', className }, ...caught };
 }
 
 /** The mutants of pools. The worlds of the first seeds must catch each. No code that ships contains them. */
@@ -105,8 +105,8 @@ export const POOL_BUGS: readonly Bug[] = [
   }),
 ];
 
-const FITNESS: ClassAt = { module: 'src/core/pool/fitness', className: 'Fitness' };
-const LEDGER: ClassAt = { module: 'src/core/pool/balance/group-ledger', className: 'GroupLedger' };
+const FITNESS: ClassAt = { module: 'src/pool/core/fitness', className: 'Fitness' };
+const LEDGER: ClassAt = { module: 'src/pool/core/balance/group-ledger', className: 'GroupLedger' };
 
 function unwell(replaces: ClassAt, className: string, name: string, withinSeeds: number): SoughtBug {
   const by = { module: 'test/verification/simulation/bugs/pool-parts', className };

@@ -1,6 +1,6 @@
-import { GroupLedger } from '../../../../src/core/pool/balance/group-ledger.js';
-import { Fitness } from '../../../../src/core/pool/fitness.js';
-import { Elections } from '../../../../src/core/pool/voter/elections.js';
+import { GroupLedger } from '../../../../src/pool/core/balance/group-ledger.js';
+import { Fitness } from '../../../../src/pool/core/fitness.js';
+import { Elections } from '../../../../src/pool/core/voter/elections.js';
 import { GroupCommit, type GroupCommitDeps } from '../../../../src/storage/wal/group-commit.js';
 
 // Parts of a voter or member. Each leaves one duty undone, and is otherwise the real thing.

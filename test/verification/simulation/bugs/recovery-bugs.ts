@@ -8,8 +8,8 @@ function unboundedWaits(withinSeeds: number): SoughtBug {
   return {
     name: 'waits grow with the last stall',
     rule: '5',
-    replaces: { module: 'src/core/election/elector', className: 'Elector' },
-    by: { module: 'test/core/election/mutants/without-rounds', className: 'WithoutMaxWait' },
+    replaces: { module: 'src/election/core/elector', className: 'Elector' },
+    by: { module: 'test/election/core/mutants/without-rounds', className: 'WithoutMaxWait' },
     breaks,
     withinSeeds,
   };
@@ -22,7 +22,7 @@ export const RECOVERY_BUGS = {
     {
       name: 'a repeated leave renews an invitation',
       rule: 'P7',
-      replaces: { module: 'src/core/pool/voter/elections', className: 'Elections' },
+      replaces: { module: 'src/pool/core/voter/elections', className: 'Elections' },
       by: { module: 'test/verification/simulation/bugs/pool-parts', className: 'ElectionsThatCountRepeatedLeaves' },
       breaks,
       withinSeeds: 200,
@@ -32,8 +32,8 @@ export const RECOVERY_BUGS = {
     {
       name: 'a congested member campaigns',
       rule: 'P7',
-      replaces: { module: 'src/core/pool/member/member-rules', className: 'MemberRules' },
-      by: { module: 'test/core/pool/mutants/without', className: 'WithLateCandidates' },
+      replaces: { module: 'src/pool/core/member/member-rules', className: 'MemberRules' },
+      by: { module: 'test/pool/core/mutants/without', className: 'WithLateCandidates' },
       breaks,
       withinSeeds: 500,
     },

@@ -15,7 +15,7 @@ export type BugHomes = (bug: SoughtBug) => string;
 /** So many seeds are tried where the bug does not say within how many it is caught. */
 const MAX_SEEDS = 20_000;
 
-/** The scenarios of pure cores have no mutants here: the tests in test/core pass theirs to the worlds directly. */
+/** The scenarios of pure cores have no mutants here: the tests of each core pass theirs to the worlds directly. */
 const MUTANTS: Partial<Record<ScenarioName, readonly SoughtBug[]>> = {
   nodes: BUGS,
   pools: POOL_BUGS,
@@ -38,7 +38,8 @@ export async function bugTable(
   { print, bugHomes }: { readonly print: (text: string) => void; readonly bugHomes: BugHomes },
 ): Promise<number> {
   const all = MUTANTS[worlds];
-  if (all === undefined) throw new UsageError(`--${worlds} has its mutants in test/core: run them with npm test`);
+  if (all === undefined)
+    throw new UsageError(`--${worlds} has its mutants in the tests of its core: run them with npm test`);
   const bugs = all.filter(({ name, by }) => only === undefined || name === only || by.className === only);
   if (bugs.length === 0) {
     throw new UsageError(`--bug is ${only}: one of ${all.map(({ by }) => by.className).join(', ')}`);

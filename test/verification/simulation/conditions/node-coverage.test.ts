@@ -8,7 +8,7 @@ import {
   timeoutNow,
   voteRefusal,
   voteRequest,
-} from '../../../core/election/electors.js';
+} from '../../../election/core/electors.js';
 import { HandMadeWorld, planOf } from '../../../testing/nodes/invariants/hand-made-world.js';
 import { CoverageCounter } from './coverage-counter.js';
 import { NODE_COVERAGE } from './node-coverage.js';

@@ -1,6 +1,6 @@
-import { ELECTOR_COVERAGE, World as ElectorWorld } from '../../../core/election/world/world.js';
-import { BUCKET_COVERAGE, BucketWorld } from '../../../core/pool/jetstream/world/bucket-world.js';
-import { POOL_CORE_COVERAGE, PoolWorld } from '../../../core/pool/world/world.js';
+import { ELECTOR_COVERAGE, World as ElectorWorld } from '../../../election/core/world/world.js';
+import { BUCKET_COVERAGE, BucketWorld } from '../../../pool/core/jetstream/world/bucket-world.js';
+import { POOL_CORE_COVERAGE, PoolWorld } from '../../../pool/core/world/world.js';
 import { coreScenario } from './core-world.js';
 
 export const JETSTREAM_SCENARIO = coreScenario((options) => new BucketWorld(options), BUCKET_COVERAGE);

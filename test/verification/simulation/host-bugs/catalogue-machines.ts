@@ -1,5 +1,5 @@
-import type { CatalogueCommand, CatalogueResult } from '../../../../src/core/host/catalogue-records.js';
 import { CatalogueMachine } from '../../../../src/host/catalogue/catalogue-machine.js';
+import type { CatalogueCommand, CatalogueResult } from '../../../../src/host/core/catalogue-records.js';
 import type { Entry } from '../../../../src/replica/state-machine.js';
 
 /** Without the first term of rule G3: every group begins in term 1. */

@@ -16,7 +16,7 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
   {
     name: 'a deleted copy takes its seat again',
     rule: 'G3',
-    replaces: { module: 'src/core/host/copy-rules', className: 'CopyRules' },
+    replaces: { module: 'src/host/core/copy-rules', className: 'CopyRules' },
     by: { module: `${HERE}/copy-rules`, className: 'IgnoresTheMark' },
     breaks: ['a seat is taken once'],
     isSoughtIn: has('refill'),
@@ -43,7 +43,7 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
   {
     name: 'a host leaves before its groups let it',
     rule: 'G18',
-    replaces: { module: 'src/core/host/removal-rules', className: 'RemovalRules' },
+    replaces: { module: 'src/host/core/removal-rules', className: 'RemovalRules' },
     by: { module: `${HERE}/removal-rules`, className: 'RemovesUnconfirmed' },
     breaks: ['all rest after healing'],
     isSoughtIn: has('removeHost'),
@@ -53,7 +53,7 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
   {
     name: 'own timings presumed for covers',
     rule: 'G7',
-    replaces: { module: 'src/core/covers/beats', className: 'Beats' },
+    replaces: { module: 'src/host/core/covers/beats', className: 'Beats' },
     by: { module: `${HERE}/beats`, className: 'PresumesTheCoverDuration' },
     breaks: ['a quorum backs every lease'],
     isSoughtIn: hasUnequalTimings,
@@ -63,7 +63,7 @@ export const HOST_BUGS: readonly (SoughtBug & { readonly breaks: readonly HostIn
   {
     name: 'stored grant ignored',
     rule: '7',
-    replaces: { module: 'src/core/election/voter-state', className: 'VoterState' },
+    replaces: { module: 'src/election/core/voter-state', className: 'VoterState' },
     by: { module: 'test/verification/simulation/replica-bugs/voter-states', className: 'IgnoresTheStoredGrant' },
     breaks: ['grants are kept'],
     isSoughtIn: hasUnequalTimings,

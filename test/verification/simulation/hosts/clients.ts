@@ -1,5 +1,5 @@
 import { GraftError } from '../../../../src/base/errors.js';
-import type { OpenOptions, ReplicaHost } from '../../../../src/host/index.js';
+import type { OpenOptions, ReplicaHost } from '../../../../src/replica/index.js';
 import { timePassed } from '../../../../src/runtime/timeouts.js';
 import { checkRegisters, type RegisterOperation } from '../../../../src/testing/index.js';
 import type { HostReports } from './invariants.js';

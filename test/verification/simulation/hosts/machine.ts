@@ -1,13 +1,13 @@
 import { causeText, GraftError } from '../../../../src/base/errors.js';
 import type { GroupNumber } from '../../../../src/base/names.js';
-import type { HostFacts } from '../../../../src/core/host/host-io.js';
-import { SHORTAGE, sharedBudgetOf } from '../../../../src/core/replication/disk-budget.js';
+import type { HostFacts } from '../../../../src/host/core/host-io.js';
 import { HostShell } from '../../../../src/host/host-shell.js';
-import { type HostOptions, ReplicaHost, ReplicatedMap } from '../../../../src/host/index.js';
+import type { HostStorage, SharedLog } from '../../../../src/host/storage/host-storage.js';
+import type { SharedVolume } from '../../../../src/host/storage/shared-volume.js';
+import { SHORTAGE, sharedBudgetOf } from '../../../../src/replica/core/replication/disk-budget.js';
+import { type HostOptions, ReplicaHost, ReplicatedMap } from '../../../../src/replica/index.js';
 import type { ReplicaShell } from '../../../../src/replica/replica-shell.js';
 import { timePassed } from '../../../../src/runtime/timeouts.js';
-import type { HostStorage, SharedLog } from '../../../../src/storage/shared/host-storage.js';
-import type { SharedVolume } from '../../../../src/storage/shared/shared-volume.js';
 import type { Passage } from '../../../../src/testing/disk/simulated-disk.js';
 import type { Note } from '../../../../src/testing/engine/coverage.js';
 import {

@@ -1,4 +1,4 @@
-import type { ReplicaHost } from '../../../../src/host/index.js';
+import type { ReplicaHost } from '../../../../src/replica/index.js';
 import { describe } from './lease-watch.js';
 import type { Handle } from './machine.js';
 

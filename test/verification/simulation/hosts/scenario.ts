@@ -1,11 +1,11 @@
+import { decodeFrame } from '../../../../src/election/wire/codec.js';
+import { decodeSessionMessage, SESSION_FRAMES } from '../../../../src/host/wire/codec.js';
+import { decodeReplicaMessage } from '../../../../src/replica/wire/codec.js';
 import { noted } from '../../../../src/testing/engine/coverage.js';
 import { describeCommonEvent } from '../../../../src/testing/engine/report.js';
 import type { Scenario } from '../../../../src/testing/engine/runner.js';
 import { publishedIn } from '../../../../src/testing/network/memory-channel.js';
 import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
-import { decodeFrame } from '../../../../src/wire/election/codec.js';
-import { decodeSessionMessage, SESSION_FRAMES } from '../../../../src/wire/host/codec.js';
-import { decodeReplicaMessage } from '../../../../src/wire/replica/codec.js';
 import { GRANT_COVERAGE } from '../unequal-timings/grant-watch.js';
 import type { HostEvent } from './machine.js';
 import {

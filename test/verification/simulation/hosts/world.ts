@@ -1,4 +1,6 @@
 import type { GraftError } from '../../../../src/base/errors.js';
+import { decodeFrame } from '../../../../src/election/wire/codec.js';
+import { type Bundle, decodeBundle } from '../../../../src/host/wire/codec.js';
 import type { EndOfFault } from '../../../../src/testing/engine/fault-injector.js';
 import type { Observers } from '../../../../src/testing/engine/monitor.js';
 import { Playback } from '../../../../src/testing/engine/runner.js';
@@ -6,8 +8,6 @@ import { Simulation } from '../../../../src/testing/engine/simulation.js';
 import { publishedIn } from '../../../../src/testing/network/memory-channel.js';
 import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
 import { NO_IMPOSSIBLE_ERROR } from '../../../../src/testing/replicas/world.js';
-import { decodeFrame } from '../../../../src/wire/election/codec.js';
-import { type Bundle, decodeBundle } from '../../../../src/wire/host/codec.js';
 import { GrantWatch } from '../unequal-timings/grant-watch.js';
 import { HostClients } from './clients.js';
 import { HOST_INVARIANTS, type HostInvariant } from './invariants.js';

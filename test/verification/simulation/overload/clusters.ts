@@ -1,6 +1,7 @@
 // Replicas and hosts with finite processors, disks and links, behind one interface.
-import { Replica } from '../../../../src/host/index.js';
-import type { NodeStatus } from '../../../../src/node/status.js';
+
+import type { NodeStatus } from '../../../../src/election/node/status.js';
+import { Replica } from '../../../../src/replica/index.js';
 import { timePassed } from '../../../../src/runtime/timeouts.js';
 import type { MemoryNetwork, SimulatedClock } from '../../../../src/testing/index.js';
 import { Hosts } from '../../../host/hosts.js';

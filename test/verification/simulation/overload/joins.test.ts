@@ -1,6 +1,6 @@
 // Rule 37, joining: a new member becomes a voter while clients offer more than the cluster can take, and while leaders change.
 import { expect, test, vi } from 'vitest';
-import { Replicator } from '../../../../src/core/replication/replicator.js';
+import { Replicator } from '../../../../src/replica/core/replication/replicator.js';
 import { ReplicaLog } from '../../../../src/replica/log/replica-log.js';
 import { timePassed } from '../../../../src/runtime/timeouts.js';
 import { mutate } from '../../../replica/persistent/ledger.js';

@@ -1,6 +1,6 @@
 // Rule 29, bounds: the renewal of a lock does not wait for the other writes of its process.
 import { afterEach, expect, test, vi } from 'vitest';
-import { WriteOrder } from '../../../../src/replica/map/write-order.js';
+import { WriteOrder } from '../../../../src/map/write-order.js';
 import { Hosts } from '../../../host/hosts.js';
 import { variants } from '../../../support/rounds.js';
 

@@ -1,4 +1,4 @@
-import type { VoterDurableState } from '../../../../src/core/pool/voter/journal.js';
+import type { VoterDurableState } from '../../../../src/pool/core/voter/journal.js';
 import type { CoverageCondition } from '../../../../src/testing/engine/coverage.js';
 import type { PoolWorldEvent, PoolWorldView } from '../../../../src/testing/pools/events.js';
 

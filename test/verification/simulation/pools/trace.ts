@@ -1,8 +1,8 @@
-import type { PoolMessage } from '../../../../src/core/pool/messages.js';
-import type { VoterDurableState } from '../../../../src/core/pool/voter/journal.js';
+import type { PoolMessage } from '../../../../src/pool/core/messages.js';
+import type { VoterDurableState } from '../../../../src/pool/core/voter/journal.js';
+import type { ControlMessage } from '../../../../src/pool/wire/codec.js';
 import { describeCommonEvent } from '../../../../src/testing/engine/report.js';
 import type { PoolWorldEvent } from '../../../../src/testing/pools/events.js';
-import type { ControlMessage } from '../../../../src/wire/pool/codec.js';
 
 export function describePoolEvent(event: PoolWorldEvent): string {
   switch (event.kind) {

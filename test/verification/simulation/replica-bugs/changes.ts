@@ -1,8 +1,9 @@
 import type { NodeId } from '../../../../src/base/names.js';
-import { listOf, rosterOf } from '../../../../src/core/membership/roster.js';
-import type { Roster, RosterMember, SeatList } from '../../../../src/core/membership/seats.js';
-import type { LeaderView } from '../../../../src/core/raft/leader-view.js';
-import { MemberChanges } from '../../../../src/core/raft/member-changes.js';
+import type { RosterMember } from '../../../../src/election/core/seats.js';
+import { listOf, rosterOf } from '../../../../src/replica/core/membership/roster.js';
+import type { Roster, SeatList } from '../../../../src/replica/core/membership/seats.js';
+import type { LeaderView } from '../../../../src/replica/core/raft/leader-view.js';
+import { MemberChanges } from '../../../../src/replica/core/raft/member-changes.js';
 
 /** Without rule 34 (one voter at a time): a promotion includes all staging members. */
 export class PromotesSeveralAtOnce extends MemberChanges {

@@ -1,5 +1,6 @@
-import { Configuration } from '../../../../src/core/membership/configuration.js';
-import type { ReplicaSeat, SeatList } from '../../../../src/core/membership/seats.js';
+import type { ReplicaSeat } from '../../../../src/election/core/seats.js';
+import { Configuration } from '../../../../src/replica/core/membership/configuration.js';
+import type { SeatList } from '../../../../src/replica/core/membership/seats.js';
 
 /** Without rule 22 (lost disk): once the cluster has begun, any directory votes and counts under the id of its voter. */
 export class CountsAnEmptyDirectory extends Configuration {

@@ -1,5 +1,5 @@
-import { RaftLeadership } from '../../../../src/core/raft/leadership.js';
-import { Eligibility } from '../../../../src/node/eligibility.js';
+import { Eligibility } from '../../../../src/election/node/eligibility.js';
+import { RaftLeadership } from '../../../../src/replica/core/raft/leadership.js';
 import type { WorkStatus } from '../../../../src/runtime/work/leader-tasks.js';
 
 // This mutant needs changes in two classes. The module is loaded only by a simulation that runs it.

@@ -1,4 +1,4 @@
-import type { LogRecord } from '../../../../src/core/replication/log.js';
+import type { LogRecord } from '../../../../src/replica/core/replication/log.js';
 import { ReplicaLog, type ReplicaLogOptions } from '../../../../src/replica/log/replica-log.js';
 
 /** Without rule 16 (one owner): term and vote take their own way to the disk, as into a second file, at least 20 ms longer. */

@@ -11,13 +11,13 @@ interface MapBug extends Pick<SoughtBug, 'name' | 'rule' | 'likelySeed'> {
   readonly fits?: (plan: MemberPlan) => boolean;
 }
 
-const MACHINE = { module: 'src/replica/map/map-machine', className: 'MapMachine', mutants: 'map-machines' };
-const STORE = { module: 'src/replica/map/map-store', className: 'MapStore', mutants: 'map-stores' };
-const TIMER = { module: 'src/replica/map/expiry', className: 'ExpiryTimer', mutants: 'expiries' };
+const MACHINE = { module: 'src/map/map-machine', className: 'MapMachine', mutants: 'map-machines' };
+const STORE = { module: 'src/map/map-store', className: 'MapStore', mutants: 'map-stores' };
+const TIMER = { module: 'src/map/expiry', className: 'ExpiryTimer', mutants: 'expiries' };
 const CLOCK = { ...TIMER, className: 'ExpiryClock' };
-const HISTORY = { module: 'src/replica/map/change-history', className: 'ChangeHistory', mutants: 'change-histories' };
+const HISTORY = { module: 'src/map/change-history', className: 'ChangeHistory', mutants: 'change-histories' };
 const VERSIONS = {
-  module: 'src/core/raft/machine-versions',
+  module: 'src/replica/core/raft/machine-versions',
   className: 'MachineVersions',
   mutants: 'machine-versions',
 };

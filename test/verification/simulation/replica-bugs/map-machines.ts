@@ -1,5 +1,5 @@
-import type { MapCommand, MapOutcome } from '../../../../src/replica/map/commands.js';
-import { MapMachine } from '../../../../src/replica/map/map-machine.js';
+import type { MapCommand, MapOutcome } from '../../../../src/map/commands.js';
+import { MapMachine } from '../../../../src/map/map-machine.js';
 import type { Entry } from '../../../../src/replica/state-machine.js';
 
 /** A transaction with a conflict still writes its other keys. */

@@ -6,24 +6,27 @@ import { drawMemberPlan, type MemberPlan, type Story, storyOf } from '../replica
 import type { ReplicaInvariant } from '../replicas/replica-invariants.js';
 import { hasUnequalTimings } from '../unequal-timings/plan.js';
 
-const REPLICATOR: ClassAt = { module: 'src/core/replication/replicator', className: 'Replicator' };
-const SENDER: ClassAt = { module: 'src/core/replication/entry-sender', className: 'EntrySender' };
-const RECEIVER: ClassAt = { module: 'src/core/replication/entry-receiver', className: 'EntryReceiver' };
-const FLUSHED: ClassAt = { module: 'src/core/replication/replication-state', className: 'FlushedEntries' };
-const CONFIGURATION: ClassAt = { module: 'src/core/membership/configuration', className: 'Configuration' };
-const COMMANDS: ClassAt = { module: 'src/core/replication/recent-proposals', className: 'RecentProposals' };
+const REPLICATOR: ClassAt = { module: 'src/replica/core/replication/replicator', className: 'Replicator' };
+const SENDER: ClassAt = { module: 'src/replica/core/replication/entry-sender', className: 'EntrySender' };
+const RECEIVER: ClassAt = { module: 'src/replica/core/replication/entry-receiver', className: 'EntryReceiver' };
+const FLUSHED: ClassAt = { module: 'src/replica/core/replication/replication-state', className: 'FlushedEntries' };
+const CONFIGURATION: ClassAt = { module: 'src/replica/core/membership/configuration', className: 'Configuration' };
+const COMMANDS: ClassAt = { module: 'src/replica/core/replication/recent-proposals', className: 'RecentProposals' };
 const LOG: ClassAt = { module: 'src/replica/log/replica-log', className: 'ReplicaLog' };
-const GROUP: ClassAt = { module: 'src/core/raft/raft-group', className: 'RaftGroup' };
-const ELIGIBILITY: ClassAt = { module: 'src/node/eligibility', className: 'Eligibility' };
-const CHANGES: ClassAt = { module: 'src/core/raft/member-changes', className: 'MemberChanges' };
-const EXCHANGE: ClassAt = { module: 'src/core/replication/configuration-exchange', className: 'ConfigurationExchange' };
-const SENDER_CHECK: ClassAt = { module: 'src/core/election/sender-check', className: 'SenderCheck' };
-const FOLLOWER: ClassAt = { module: 'src/core/election/follower-role', className: 'FollowerRole' };
+const GROUP: ClassAt = { module: 'src/replica/core/raft/raft-group', className: 'RaftGroup' };
+const ELIGIBILITY: ClassAt = { module: 'src/election/node/eligibility', className: 'Eligibility' };
+const CHANGES: ClassAt = { module: 'src/replica/core/raft/member-changes', className: 'MemberChanges' };
+const EXCHANGE: ClassAt = {
+  module: 'src/replica/core/replication/configuration-exchange',
+  className: 'ConfigurationExchange',
+};
+const SENDER_CHECK: ClassAt = { module: 'src/election/core/sender-check', className: 'SenderCheck' };
+const FOLLOWER: ClassAt = { module: 'src/election/core/follower-role', className: 'FollowerRole' };
 const STATE: ClassAt = { module: 'src/replica/machine/replicated-state', className: 'ReplicatedState' };
-const RECOVERY: ClassAt = { module: 'src/core/raft/recovery', className: 'recoveryRecords' };
+const RECOVERY: ClassAt = { module: 'src/replica/core/raft/recovery', className: 'recoveryRecords' };
 
 const HERE = 'test/verification/simulation/replica-bugs';
-const CORE_MUTANTS = 'test/core/replication/mutants/without';
+const CORE_MUTANTS = 'test/replica/core/replication/mutants/without';
 
 interface ReplicaBug extends SoughtBug {
   readonly breaks: readonly ReplicaInvariant[];
@@ -315,7 +318,7 @@ export const REPLICA_BUGS: readonly ReplicaBug[] = [
   {
     name: 'own timings presumed for grants',
     rule: '8',
-    replaces: { module: 'src/core/election/leader-state', className: 'LeaderState' },
+    replaces: { module: 'src/election/core/leader-state', className: 'LeaderState' },
     by: { module: `${HERE}/leader-states`, className: 'PresumesItsOwnTimings' },
     breaks: ['a quorum backs every lease'],
     isSoughtIn: hasUnequalTimings,
@@ -325,7 +328,7 @@ export const REPLICA_BUGS: readonly ReplicaBug[] = [
   {
     name: 'stored grant ignored',
     rule: '7',
-    replaces: { module: 'src/core/election/voter-state', className: 'VoterState' },
+    replaces: { module: 'src/election/core/voter-state', className: 'VoterState' },
     by: { module: `${HERE}/voter-states`, className: 'IgnoresTheStoredGrant' },
     breaks: ['grants are kept'],
     isSoughtIn: hasUnequalTimings,

@@ -1,7 +1,7 @@
 import type { Rng } from '../../../../src/base/random.js';
-import type { LogEntry } from '../../../../src/host/index.js';
-import { DEADLINE_BYTES } from '../../../../src/replica/map/map-size.js';
-import { decodeCommandBatch, machineVersionIn } from '../../../../src/wire/replica/codec.js';
+import { DEADLINE_BYTES } from '../../../../src/map/map-size.js';
+import type { LogEntry } from '../../../../src/replica/index.js';
+import { decodeCommandBatch, machineVersionIn } from '../../../../src/replica/wire/codec.js';
 import {
   checkMapHistory,
   type MapAnswer,

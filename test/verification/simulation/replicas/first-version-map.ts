@@ -1,4 +1,4 @@
-import { Replica, ReplicatedMap, type ReplicationOptions } from '../../../../src/host/index.js';
+import { Replica, ReplicatedMap, type ReplicationOptions } from '../../../../src/replica/index.js';
 import { MAP_VERSION } from '../../../../src/replica/machine/first-index.js';
 
 /** Starts a map whose code claims to know only machine version 1 (rule 46). */

@@ -1,7 +1,7 @@
 // The mutants show that the other invariants of replicas can break: `npm run simulate -- --replicas --bugs`.
 import { afterEach, expect, test, vi } from 'vitest';
-import { listOf } from '../../../../src/core/membership/roster.js';
-import { MapMachine } from '../../../../src/replica/map/map-machine.js';
+import { MapMachine } from '../../../../src/map/map-machine.js';
+import { listOf } from '../../../../src/replica/core/membership/roster.js';
 import { CALM_NETWORK } from '../../../../src/testing/engine/plan.js';
 import { drawReplicaPlan } from '../../../../src/testing/replicas/plan.js';
 import { LogWatch } from './log-watch.js';

@@ -1,5 +1,5 @@
-import { clusterIdOf, findMember, rosterOf } from '../../../../src/core/membership/roster.js';
-import type { SeatList } from '../../../../src/host/index.js';
+import { clusterIdOf, findMember, rosterOf } from '../../../../src/replica/core/membership/roster.js';
+import type { SeatList } from '../../../../src/replica/index.js';
 import type { AppendedList, ListListener } from './log-watch.js';
 import type { Broken } from './replica-invariants.js';
 

@@ -1,6 +1,6 @@
-import { clusterIdOf, rosterOf } from '../../../../src/core/membership/roster.js';
-import type { Acknowledgement, AppendRequest } from '../../../../src/core/replication/messages.js';
-import type { HardState, LogEntry, LogRecord, LogStorage, SeatList, StoredLog } from '../../../../src/host/index.js';
+import { clusterIdOf, rosterOf } from '../../../../src/replica/core/membership/roster.js';
+import type { Acknowledgement, AppendRequest } from '../../../../src/replica/core/replication/messages.js';
+import type { HardState, LogEntry, LogRecord, LogStorage, SeatList, StoredLog } from '../../../../src/replica/index.js';
 import type { Broken } from './replica-invariants.js';
 
 /** An open log, and the writes that it was given. */

@@ -1,14 +1,14 @@
 import type { Rng } from '../../../../src/base/random.js';
-import type { AppendRequest, SnapshotPart } from '../../../../src/core/replication/messages.js';
-import { ReplicatedMap } from '../../../../src/replica/map/replicated-map.js';
+import { ReplicatedMap } from '../../../../src/map/replicated-map.js';
+import type { AppendRequest, SnapshotPart } from '../../../../src/replica/core/replication/messages.js';
 import type { ReplicationOptions } from '../../../../src/replica/options.js';
-import type { LogStorage } from '../../../../src/storage/segments/log-storage.js';
+import type { LogStorage } from '../../../../src/replica/storage/log-storage.js';
+import { decodeCommandBatch, decodeReplicaMessage, machineVersionIn } from '../../../../src/replica/wire/codec.js';
 import { timingsOf } from '../../../../src/testing/engine/process-timings.js';
 import { checkRegisters, type RegisterOperation } from '../../../../src/testing/index.js';
 import { REPLICA_CLUSTER_NAME, type ReplicaEvent } from '../../../../src/testing/replicas/machine.js';
 import type { ReplicaPlan } from '../../../../src/testing/replicas/plan.js';
 import { MAX_RECOVERY_MS, type ReplicaObservers, ReplicaWorld } from '../../../../src/testing/replicas/world.js';
-import { decodeCommandBatch, decodeReplicaMessage, machineVersionIn } from '../../../../src/wire/replica/codec.js';
 import { GrantWatch } from '../unequal-timings/grant-watch.js';
 import { FeatureClients, type FeatureWorld } from './feature-clients.js';
 import { LogWatch } from './log-watch.js';

@@ -1,11 +1,11 @@
 import type { Rng } from '../../../../src/base/random.js';
+import { MapMachine } from '../../../../src/map/map-machine.js';
 import {
   forceNewCluster,
   type LogStorage,
   type ReplicationOptions,
   restoreSnapshot,
-} from '../../../../src/host/index.js';
-import { MapMachine } from '../../../../src/replica/map/map-machine.js';
+} from '../../../../src/replica/index.js';
 import { never } from '../../../../src/testing/disk/write-faults.js';
 import type { EndOfFault } from '../../../../src/testing/engine/fault-injector.js';
 import type { Playback } from '../../../../src/testing/engine/runner.js';

@@ -1,7 +1,7 @@
 // The worlds that begin in format 1, with version 1 of the map (docs/internals/replication.md, rules 45 and 46).
 import { afterEach, expect, test, vi } from 'vitest';
-import { MachineVersions } from '../../../../src/core/raft/machine-versions.js';
-import { TRANSACTIONS_VERSION } from '../../../../src/replica/map/commands.js';
+import { TRANSACTIONS_VERSION } from '../../../../src/map/commands.js';
+import { MachineVersions } from '../../../../src/replica/core/raft/machine-versions.js';
 import { runScenario } from '../../../../src/testing/engine/runner.js';
 import { MAP_SCENARIO } from './scenario.js';
 

@@ -1,4 +1,4 @@
-import type { ElectionNode } from '../../../../src/node/election-node.js';
+import type { ElectionNode } from '../../../../src/election/node/election-node.js';
 import type { InvariantLabel } from '../../../../src/testing/engine/monitor.js';
 import type { CommonFault } from '../../../../src/testing/engine/plan.js';
 import { instant } from '../../../../src/testing/engine/report.js';

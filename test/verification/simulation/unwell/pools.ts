@@ -1,5 +1,5 @@
 import { quorumSize } from '../../../../src/base/quorum.js';
-import { placeInOrder } from '../../../../src/core/pool/ids.js';
+import { placeInOrder } from '../../../../src/pool/core/ids.js';
 import type { Playback } from '../../../../src/testing/engine/runner.js';
 import { calmPoolPlan, type PoolPlan } from '../../../../src/testing/pools/plan.js';
 import type { PoolWorld } from '../../../../src/testing/pools/world.js';

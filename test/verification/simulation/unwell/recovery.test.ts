@@ -1,7 +1,7 @@
 // The phase with long outages can fail. `npm run simulate -- --recovery` runs more seeds, and with `--bugs` its mutants.
 import { afterEach, expect, test, vi } from 'vitest';
-import { CandidateRole } from '../../../../src/core/election/candidate-role.js';
-import { MemberRules } from '../../../../src/core/pool/member/member-rules.js';
+import { CandidateRole } from '../../../../src/election/core/candidate-role.js';
+import { MemberRules } from '../../../../src/pool/core/member/member-rules.js';
 import { runScenario } from '../../../../src/testing/engine/runner.js';
 import { RECOVERING_HOSTS } from './hosts.js';
 import { RECOVERING_NODES } from './nodes.js';

@@ -1,9 +1,9 @@
 // The phase of replicas and hosts can fail. `npm run simulate -- --unwell --replicas` and `--hosts` run more seeds.
 import { afterEach, expect, test, vi } from 'vitest';
 import { GraftError } from '../../../../src/base/errors.js';
-import { LeaderRules } from '../../../../src/core/host/leader-rules.js';
 import { CallRouter } from '../../../../src/host/calls/call-router.js';
-import { ReplicatedMap } from '../../../../src/host/index.js';
+import { LeaderRules } from '../../../../src/host/core/leader-rules.js';
+import { ReplicatedMap } from '../../../../src/replica/index.js';
 import { never } from '../../../../src/testing/disk/write-faults.js';
 import { runScenario } from '../../../../src/testing/engine/runner.js';
 import { UNWELL_HOSTS } from './hosts.js';

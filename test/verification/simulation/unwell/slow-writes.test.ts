@@ -1,6 +1,6 @@
 // The phase with slow writes can fail. `npm run simulate -- --slow-writes` runs more seeds.
 import { afterEach, expect, test, vi } from 'vitest';
-import { CandidateRole } from '../../../../src/core/election/candidate-role.js';
+import { CandidateRole } from '../../../../src/election/core/candidate-role.js';
 import { runScenario } from '../../../../src/testing/engine/runner.js';
 import { SLOW_NODES } from './nodes.js';
 import { SLOW_REPLICAS } from './replicas.js';

@@ -1,9 +1,9 @@
 // `npm run simulate -- --hosts --operator` runs more seeds.
 import { afterEach, expect, test, vi } from 'vitest';
-import { CatalogueState } from '../../../../../src/core/host/catalogue-state.js';
-import { CopyRules } from '../../../../../src/core/host/copy-rules.js';
-import { RemovalRules } from '../../../../../src/core/host/removal-rules.js';
-import { RestoreRules } from '../../../../../src/core/host/restore-rules.js';
+import { CatalogueState } from '../../../../../src/host/core/catalogue-state.js';
+import { CopyRules } from '../../../../../src/host/core/copy-rules.js';
+import { RemovalRules } from '../../../../../src/host/core/removal-rules.js';
+import { RestoreRules } from '../../../../../src/host/core/restore-rules.js';
 import { describeRun } from '../../../../../src/testing/engine/report.js';
 import { runScenario } from '../../../../../src/testing/engine/runner.js';
 import { HOST_OPERATOR_SCENARIO } from './scenario.js';

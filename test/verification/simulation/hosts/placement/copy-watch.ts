@@ -1,6 +1,6 @@
 import type { GroupNumber } from '../../../../../src/base/names.js';
-import type { HostFacts } from '../../../../../src/core/host/host-io.js';
-import type { MembershipView } from '../../../../../src/core/membership/membership-view.js';
+import type { HostFacts } from '../../../../../src/host/core/host-io.js';
+import type { MembershipView } from '../../../../../src/replica/core/membership/membership-view.js';
 import type { HostReports } from '../invariants.js';
 import type { Action } from '../operator/plan.js';
 

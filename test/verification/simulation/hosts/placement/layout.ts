@@ -1,4 +1,4 @@
-import type { Listing } from '../../../../../src/core/host/catalogue-records.js';
+import type { Listing } from '../../../../../src/host/core/catalogue-records.js';
 import type { HostMachine } from '../machine.js';
 
 // What the planner has to achieve. These checks try every single move, and share no code with it.

@@ -1,11 +1,11 @@
 // `npm run simulate -- --placement` runs more seeds.
 import { afterEach, expect, test, vi } from 'vitest';
-import { CatalogueState } from '../../../../../src/core/host/catalogue-state.js';
-import { LeaderRules } from '../../../../../src/core/host/leader-rules.js';
-import { PlacementPlan } from '../../../../../src/core/host/placement-plan.js';
-import { PlacementRules } from '../../../../../src/core/host/placement-rules.js';
-import { RestoreRules } from '../../../../../src/core/host/restore-rules.js';
 import { CallRouter } from '../../../../../src/host/calls/call-router.js';
+import { CatalogueState } from '../../../../../src/host/core/catalogue-state.js';
+import { LeaderRules } from '../../../../../src/host/core/leader-rules.js';
+import { PlacementPlan } from '../../../../../src/host/core/placement-plan.js';
+import { PlacementRules } from '../../../../../src/host/core/placement-rules.js';
+import { RestoreRules } from '../../../../../src/host/core/restore-rules.js';
 import { RemovalConfirmations } from '../../../../../src/host/operations/removal-confirmations.js';
 import { runScenario } from '../../../../../src/testing/engine/runner.js';
 import { action } from '../operator/stories.js';

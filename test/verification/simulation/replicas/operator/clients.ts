@@ -1,5 +1,5 @@
 import { GraftError } from '../../../../../src/base/errors.js';
-import { verifySnapshot } from '../../../../../src/host/index.js';
+import { verifySnapshot } from '../../../../../src/replica/index.js';
 import type { Clock } from '../../../../../src/runtime/clock.js';
 import { timePassed } from '../../../../../src/runtime/timeouts.js';
 import type { Verdicts } from './invariants.js';

@@ -1,9 +1,9 @@
 // Each invariant of the operator's worlds fails in a world that is broken on purpose, and each excuse has a limit.
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { GraftError } from '../../../../../src/base/errors.js';
-import { Succession } from '../../../../../src/core/raft/succession.js';
-import { ConfigurationExchange } from '../../../../../src/core/replication/configuration-exchange.js';
-import { ReplicatedMap } from '../../../../../src/host/index.js';
+import { Succession } from '../../../../../src/replica/core/raft/succession.js';
+import { ConfigurationExchange } from '../../../../../src/replica/core/replication/configuration-exchange.js';
+import { ReplicatedMap } from '../../../../../src/replica/index.js';
 import { SnapshotSender } from '../../../../../src/replica/snapshots/snapshot-sender.js';
 import { CALM_NETWORK } from '../../../../../src/testing/engine/plan.js';
 import { runScenario } from '../../../../../src/testing/engine/runner.js';

@@ -1,5 +1,5 @@
-import { clusterIdOf } from '../../../../../src/core/membership/roster.js';
-import type { SeatList } from '../../../../../src/host/index.js';
+import { clusterIdOf } from '../../../../../src/replica/core/membership/roster.js';
+import type { SeatList } from '../../../../../src/replica/index.js';
 import type { Excuse, Verdicts } from './invariants.js';
 
 /** Each write sets a key of its own, which nothing overwrites or deletes. */

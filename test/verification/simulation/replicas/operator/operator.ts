@@ -1,5 +1,5 @@
 import { GraftError } from '../../../../../src/base/errors.js';
-import { forceNewCluster, restoreSnapshot } from '../../../../../src/host/index.js';
+import { forceNewCluster, restoreSnapshot } from '../../../../../src/replica/index.js';
 import { NodeClock } from '../../../../../src/testing/clock/node-clock.js';
 import { never } from '../../../../../src/testing/disk/write-faults.js';
 import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.js';

@@ -1,12 +1,12 @@
 import { GraftError } from '../../../../../src/base/errors.js';
-import { clusterIdOf } from '../../../../../src/core/membership/roster.js';
+import { clusterIdOf } from '../../../../../src/replica/core/membership/roster.js';
 import {
   type LogRecord,
   type LogStorage,
   ReplicatedMap,
   type ReplicationOptions,
   type SeatList,
-} from '../../../../../src/host/index.js';
+} from '../../../../../src/replica/index.js';
 import { type Clock, steplessClock } from '../../../../../src/runtime/clock.js';
 import { timePassed } from '../../../../../src/runtime/timeouts.js';
 import { never } from '../../../../../src/testing/disk/write-faults.js';

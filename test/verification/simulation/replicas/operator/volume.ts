@@ -1,10 +1,10 @@
-import { clusterIdOf } from '../../../../../src/core/membership/roster.js';
-import type { LogPosition } from '../../../../../src/core/replication/log.js';
-import type { LogStorage, SeatList } from '../../../../../src/host/index.js';
+import { clusterIdOf } from '../../../../../src/replica/core/membership/roster.js';
+import type { LogPosition } from '../../../../../src/replica/core/replication/log.js';
+import type { LogStorage, SeatList } from '../../../../../src/replica/index.js';
+import type { LogOwner } from '../../../../../src/replica/storage/log-storage.js';
+import { SegmentedLog } from '../../../../../src/replica/storage/segmented-log.js';
 import { logFailure, type SegmentFileSystem } from '../../../../../src/storage/files/file-system.js';
 import type { FoundingMark } from '../../../../../src/storage/files/founding-mark.js';
-import type { LogOwner } from '../../../../../src/storage/segments/log-storage.js';
-import { SegmentedLog } from '../../../../../src/storage/segments/segmented-log.js';
 import { HEADER_BYTES, readBatches } from '../../../../../src/storage/wal/batch-file.js';
 import { type Passage, SimulatedDisk } from '../../../../../src/testing/disk/simulated-disk.js';
 import { SIMULATED_SEGMENT_BYTES } from '../../../../../src/testing/disk/simulated-log-storage.js';

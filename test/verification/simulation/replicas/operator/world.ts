@@ -7,7 +7,7 @@
 //   repair.ts      follows the runbooks after the faults, until every replica serves
 
 import type { GraftError } from '../../../../../src/base/errors.js';
-import type { SeatList } from '../../../../../src/host/index.js';
+import type { SeatList } from '../../../../../src/replica/index.js';
 import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.js';
 import type { Whom } from '../../../../../src/testing/engine/plan.js';
 import { Playback } from '../../../../../src/testing/engine/runner.js';

@@ -1,0 +1,112 @@
+import type { GraftError } from '../../base/errors.js';
+import type { NodeId } from '../../base/names.js';
+import type { BucketWords } from '../core/bucket-words.js';
+
+export interface BucketEntry {
+  /** The number of the value's write, which increases with each write to its key; `0` if there is no such key. */
+  readonly revision: number;
+  /** The value; `undefined` if the key does not exist, or was deleted. */
+  readonly value: Uint8Array | undefined;
+}
+
+/** A compare-and-set on the key's revision. */
+export interface BucketWrite {
+  readonly key: string;
+  /** The revision that the key must have; `0` if it must not exist. */
+  readonly expected: number;
+  readonly value: Uint8Array;
+  /** The key's TTL. Default: it never expires. */
+  readonly keepSeconds?: number | undefined;
+}
+
+export type BucketReply =
+  | ({ readonly kind: 'entry' } & BucketEntry)
+  | { readonly kind: 'written'; readonly revision: number }
+  | { readonly kind: 'refused' };
+
+/** The arguments of {@link BucketDriver.openBucket}. None of the functions ever throws. */
+export interface BucketContext {
+  /** The owner, for logs. */
+  readonly id: NodeId;
+  /** The name of the bucket. The driver creates it whenever it does not exist. */
+  readonly bucket: string;
+  /** The bytes that the owner's metadata adds to a write. The bucket must accept writes of that size. */
+  readonly metadataBytes?: number | undefined;
+  /** The prefix of all keys that the owner uses: dot-separated tokens. */
+  readonly scope: string;
+  /** The subject below which users of the same keys exchange notices and receive replies. */
+  readonly subject: string;
+  /** The owner's inbox below `subject`: one or more dot-separated tokens. */
+  readonly ear: string;
+  /** Receives the reply to the request with that number. It may come late, or never. */
+  readonly answered: (request: number, reply: BucketReply) => void;
+  /** Receives every write in this scope as it is published, the owner's included. The bucket may still reject it. */
+  readonly heard: (key: string, value: Uint8Array) => void;
+  /** Receives a notice that was sent to {@link ear}. */
+  readonly told: (payload: Uint8Array) => void;
+  /** Signals that writes and notices may have been missed, as during a reconnect. Call it after subscribing again. */
+  readonly missed?: (() => void) | undefined;
+  readonly report: (error: GraftError) => void;
+  /** Signals that the driver has failed permanently; see `ChannelContext.ended`. */
+  readonly ended: (error: GraftError) => void;
+}
+
+/** An open bucket. None of the methods throws or rejects. A request that cannot be sent is lost. */
+export interface OpenBucket {
+  /** The same for all users of one bucket. On JetStream, it includes the domain. Default: the name of the bucket. */
+  readonly location?: string;
+  /** Set to the reason while the bucket's settings are unsafe. Requests are dropped meanwhile. */
+  readonly misfit?: string | undefined;
+  /** The payload limit in bytes, if there is one. It may change after a reconnect. */
+  readonly longestPayload?: number | undefined;
+  read(request: number, key: string): void;
+  write(request: number, write: BucketWrite): void;
+  /** Sends `payload` to all users of the same scope that have this `ear`. */
+  tell(ear: string, payload: Uint8Array): void;
+  /** Idempotent. */
+  close(): Promise<void>;
+}
+
+/** Opens key-value buckets with revisions. */
+export interface BucketDriver {
+  /**
+   * Resolves when requests will be served and later writes by others will be seen. If the bucket is unusable, or if
+   * `signal` aborts, it rejects and leaves nothing open.
+   */
+  openBucket(context: BucketContext, signal?: AbortSignal): Promise<OpenBucket>;
+}
+
+export interface BucketServers {
+  /** Sorted by name. Empty if they are not known. */
+  readonly servers: readonly BucketServer[];
+  /** A problem for an operator to solve. */
+  readonly trouble: string | undefined;
+  /** Whether the request for them got no response. */
+  readonly isSilent?: boolean;
+}
+
+export interface BucketServer {
+  /** Its name or, if it has none, its address. */
+  readonly server: string;
+  /** Whether it accepts the writes. */
+  readonly leads: boolean;
+  readonly answers: boolean;
+}
+
+/** An operator's view of a bucket, which changes no key. A request that fails resolves with `undefined`. */
+export interface ObservedBucket extends Pick<OpenBucket, 'tell' | 'close'> {
+  readonly words: BucketWords;
+  /** How long the response to a notice can take although nothing is wrong, since the driver polls. */
+  readonly responseMs: number;
+  /** Lists the keys below `prefix`, which ends in a dot, without it. */
+  keys(prefix: string): Promise<readonly string[] | undefined>;
+  /** Reads a key, with the server's time of its last write. */
+  get(key: string): Promise<{ readonly value?: Uint8Array | undefined; readonly writtenMs?: number } | undefined>;
+  /** Queries which servers hold the bucket. */
+  describe(): Promise<BucketServers>;
+}
+
+export interface ObservableBucketDriver extends BucketDriver {
+  /** Opens a bucket without creating it. */
+  observeBucket(context: BucketContext, signal?: AbortSignal): Promise<ObservedBucket>;
+}

@@ -1,0 +1,57 @@
+import type { NatsSource } from '../../../transport/nats/connection-like.js';
+import type { ChannelTimeouts } from '../../../transport/nats/nats-channel.js';
+import { NatsLink } from '../../../transport/nats/nats-link.js';
+import type { BucketContext, ObservableBucketDriver, ObservedBucket, OpenBucket } from '../bucket-driver.js';
+import { BucketSetup } from './bucket-setup.js';
+import { DEFAULT_API_PREFIX } from './jetstream-api.js';
+import { JetstreamBucket } from './jetstream-bucket.js';
+import { JETSTREAM_WORDS } from './jetstream-words.js';
+import { readBucketServers } from './stream-settings.js';
+
+/** Opens JetStream buckets, all over one connection. It never closes a connection that the caller passed in. */
+export class JetstreamBucketDriver implements ObservableBucketDriver {
+  readonly #link: NatsLink;
+  readonly #timeouts: ChannelTimeouts;
+  readonly #apiPrefix: string;
+
+  /** @param apiPrefix the result of `parseApiPrefix`. */
+  constructor(source: NatsSource | NatsLink, timeouts: ChannelTimeouts, apiPrefix = DEFAULT_API_PREFIX) {
+    this.#link = source instanceof NatsLink ? source : new NatsLink(source);
+    this.#timeouts = timeouts;
+    this.#apiPrefix = apiPrefix;
+  }
+
+  /**
+   * See `BucketDriver.openBucket`.
+   * @throws GraftError `BUCKET_UNFIT` if its settings could produce two leaders; `DRIVER_FAILED` with advice.
+   */
+  async openBucket(context: BucketContext, signal?: AbortSignal): Promise<OpenBucket> {
+    const bucket = new JetstreamBucket(this.#link, this.#timeouts, context, this.#apiPrefix);
+    const setup = new BucketSetup(bucket, context);
+    await bucket.channel.open(signal, setup).catch(async (error: unknown) => {
+      await bucket.close();
+      throw error;
+    });
+    void setup.watch(bucket.closed);
+    return bucket;
+  }
+
+  async observeBucket(context: BucketContext, signal?: AbortSignal): Promise<ObservedBucket> {
+    const bucket = new JetstreamBucket(this.#link, this.#timeouts, context, this.#apiPrefix);
+    await bucket.channel.open(signal);
+    return {
+      words: JETSTREAM_WORDS,
+      responseMs: 0,
+      tell: (ear, payload) => bucket.tell(ear, payload),
+      keys: (prefix) => bucket.keys(prefix),
+      get: (key) => bucket.get(key),
+      describe: async () => {
+        const response = await bucket.request(bucket.subjects.info, {});
+        const connection = bucket.channel.linked?.connection;
+        const connected = connection && { id: connection.info?.server_id, address: connection.getServer() };
+        return readBucketServers(context.bucket, response, this.#apiPrefix, connected);
+      },
+      close: () => bucket.close(),
+    };
+  }
+}

@@ -1,0 +1,40 @@
+// The parts of `pg` that the driver uses, so that it compiles and loads without that package and its types.
+import { causeText, GraftError } from '../../../base/errors.js';
+
+/** The result of one statement. The driver leaves every value as text. */
+export interface PgResult {
+  readonly rows: readonly Readonly<Record<string, string | null>>[];
+  readonly rowCount: number | null;
+}
+
+export interface PgClient {
+  readonly host: string;
+  readonly port: number;
+  readonly user: string | undefined;
+  readonly connection: { readonly stream: { destroy(): void } };
+  connect(): Promise<unknown>;
+  /** `text` has several statements, and there is one result for each. */
+  query(query: { text: string; types: object; query_timeout: number }): Promise<readonly PgResult[]>;
+  on(event: 'error', listener: () => void): void;
+  end(): Promise<void>;
+}
+
+export interface Pg {
+  readonly Client: new (config: object) => PgClient;
+  readonly escapeLiteral: (text: string) => string;
+  readonly escapeIdentifier: (name: string) => string;
+}
+
+/** @throws GraftError `MISSING_PACKAGE` */
+export async function importPg(): Promise<Pg> {
+  let pg: Pg;
+  try {
+    // Written as a literal so that bundlers can follow it.
+    pg = (await import('pg' as string)).default;
+  } catch (cause) {
+    const text = `a pool on PostgreSQL needs the package pg: npm install pg (${causeText(cause)})`;
+    throw new GraftError('MISSING_PACKAGE', text, { cause });
+  }
+  if (typeof pg.escapeLiteral === 'function') return pg;
+  throw new GraftError('MISSING_PACKAGE', 'the installed pg is older than 8.11: npm install pg@8');
+}

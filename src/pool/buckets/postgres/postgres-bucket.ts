@@ -1,0 +1,215 @@
+import type { GraftError } from '../../../base/errors.js';
+import { systemClock } from '../../../runtime/clock.js';
+import { Cancellation, pause, within } from '../../../runtime/timeouts.js';
+import type { BucketContext, BucketWrite, OpenBucket } from '../bucket-driver.js';
+import type { PgResult } from './import-pg.js';
+import { type ConnectionSettings, PostgresConnection } from './postgres-connection.js';
+import { KEEP_MESSAGES_MS, MAX_SWEPT, type OutgoingNotice, type Tables } from './tables.js';
+
+const CLOSE_TIMEOUT_MS = 1_000;
+const BACKOFF_STEP_MS = 50;
+const MAX_BACKOFF_MS = 500;
+/** Failures are reported once they have recurred for this long, so a reset connection is not. */
+const REPORT_AFTER_MS = 1_000;
+const MAX_REPORTS_PER_OUTAGE = 8;
+
+export interface PostgresBucketSettings extends Omit<ConnectionSettings, 'signal'> {
+  /** The longest time between two transactions. */
+  readonly pollMs: number;
+}
+
+/** The requests that go into one transaction. */
+class Batch {
+  readonly writes: (BucketWrite & { readonly request: number })[] = [];
+  readonly notices: OutgoingNotice[] = [];
+  readonly reads: { readonly request: number; readonly key: string }[] = [];
+  readonly queries: { readonly statement: string; readonly resolve: (result?: PgResult) => void }[] = [];
+
+  get isEmpty(): boolean {
+    return this.writes.length + this.notices.length + this.reads.length + this.queries.length === 0;
+  }
+
+  /** Members send again what they still need. A write is never repeated here, and never answered after an error. */
+  drop(): void {
+    for (const { resolve } of this.queries) resolve();
+  }
+}
+
+/**
+ * A bucket in two tables of PostgreSQL. One transaction is in flight. It carries all queued requests, and polls for the
+ * messages of others. Without LISTEN, it behaves the same behind a pooler.
+ */
+export class PostgresBucket implements OpenBucket {
+  /** The error of the last transaction, if it failed. */
+  failure: GraftError | undefined;
+  readonly #context: BucketContext;
+  readonly #settings: PostgresBucketSettings;
+  readonly #tables: Tables;
+  readonly #connection: PostgresConnection;
+  readonly #stopped = new AbortController();
+  #queued = new Batch();
+  /** Ends the wait between two transactions. */
+  #idle = new Cancellation();
+  #running: Promise<void> = Promise.resolve();
+  #isClosing = false;
+  #lastPoll: { readonly cursor: string; readonly incarnation: string; readonly atMs: number } | undefined;
+  #sweepMs = Number.NEGATIVE_INFINITY;
+  #outage = { sinceMs: 0, lastMs: Number.NEGATIVE_INFINITY, reported: new Set<string>() };
+
+  constructor(context: BucketContext, settings: PostgresBucketSettings) {
+    this.#context = context;
+    this.#settings = settings;
+    this.#tables = settings.tables;
+    this.#connection = new PostgresConnection({ ...settings, signal: this.#stopped.signal });
+  }
+
+  get address(): string {
+    return this.#connection.address;
+  }
+
+  /** Resolves after the first transaction, or after {@link close}. Rejects if the set-up is wrong. */
+  async open(): Promise<void> {
+    for (let failures = 1; !(await this.#tryExchange()); failures++) {
+      if (this.failure?.code !== 'DRIVER_DISCONNECTED') throw this.failure;
+      await this.#backOff(failures);
+      if (this.#isClosing) return;
+    }
+    this.#running = this.#run();
+  }
+
+  read(request: number, key: string): void {
+    this.#queued.reads.push({ request, key });
+    this.#idle.abort();
+  }
+
+  write(request: number, write: BucketWrite): void {
+    this.#queued.writes.push({ ...write, request });
+    this.#idle.abort();
+  }
+
+  tell(ear: string, payload: Uint8Array): void {
+    this.#queued.notices.push({ ear, payload });
+    this.#idle.abort();
+  }
+
+  /** Adds a statement to the next transaction. Resolves with `undefined` if that fails. */
+  query(statement: string): Promise<PgResult | undefined> {
+    if (this.#isClosing) return Promise.resolve(undefined);
+    this.#idle.abort();
+    return new Promise((resolve) => this.#queued.queries.push({ statement, resolve }));
+  }
+
+  /** Sends what is queued first, such as the notice that a member has left. */
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    this.#idle.abort();
+    await within(systemClock, CLOSE_TIMEOUT_MS, this.#running);
+    this.#stopped.abort();
+    this.#connection.disconnect();
+    this.#queued.drop();
+  }
+
+  async #run(): Promise<void> {
+    for (let failures = 0; !this.#stopped.signal.aborted; ) {
+      if (this.#queued.isEmpty && !this.#isClosing) {
+        this.#idle = new Cancellation();
+        await pause(this.#settings.pollMs, this.#idle);
+      }
+      if (this.#isClosing && (this.#queued.isEmpty || failures > 1)) return;
+      failures = (await this.#tryExchange()) ? 0 : failures + 1;
+      // After one failure it reconnects at once, so that a reset connection costs no lease.
+      if (failures > 1 && !this.#isClosing) await this.#backOff(failures);
+    }
+  }
+
+  #backOff(failures: number): Promise<void> {
+    return pause(Math.min(BACKOFF_STEP_MS * failures, MAX_BACKOFF_MS) * (0.5 + Math.random()), this.#stopped.signal);
+  }
+
+  /** Every attempt takes the whole queue, so that stays short during an outage too. */
+  async #tryExchange(): Promise<boolean> {
+    const batch = this.#queued;
+    this.#queued = new Batch();
+    try {
+      await this.#exchange(batch);
+      this.failure = undefined;
+    } catch (error) {
+      batch.drop();
+      if (this.#stopped.signal.aborted) return false;
+      this.failure = error as GraftError;
+      this.#report(this.failure);
+    }
+    return this.failure === undefined;
+  }
+
+  async #exchange({ writes: queued, notices, reads, queries }: Batch): Promise<void> {
+    const tables = this.#tables;
+    // One statement cannot change a row twice.
+    const byKey = new Map<string, Batch['writes'][number]>();
+    for (const write of queued) {
+      if (byKey.has(write.key)) this.#queued.writes.push(write);
+      else byKey.set(write.key, write);
+    }
+    const writes = [...byKey.values()];
+    const beganMs = performance.now();
+    const isSweeping = beganMs >= this.#sweepMs;
+    if (isSweeping) this.#sweepMs = beganMs + KEEP_MESSAGES_MS;
+
+    const statements: string[] = [];
+    const add = (statement: string): number => statements.push(statement) - 1;
+    const writeAt = writes.length > 0 ? add(tables.write(writes)) : -1;
+    if (notices.length > 0) add(tables.tell(notices, writes.length));
+    const readAt = reads.length > 0 ? add(tables.read(reads.map(({ key }) => key))) : -1;
+    const queriesAt = queries.map(({ statement }) => add(statement));
+    const sweepsAt = isSweeping ? tables.sweep().map(add) : [];
+    const pollAt = add(tables.poll(this.#context.ear, this.#lastPoll?.cursor));
+    const results = await this.#connection.transact(statements);
+
+    if (sweepsAt.some((at) => results[at]?.rowCount === MAX_SWEPT)) this.#sweepMs = beganMs;
+    const rowsAt = (at: number) => new Map(results[at]?.rows.map((row) => [Number(row['i']), row]));
+    const [written, found] = [rowsAt(writeAt), rowsAt(readAt)];
+    for (const [i, { request }] of writes.entries()) {
+      const revision = Number(written.get(i)?.['revision']);
+      this.#context.answered(request, written.has(i) ? { kind: 'written', revision } : { kind: 'refused' });
+    }
+    for (const [i, { request }] of reads.entries()) {
+      const { revision = 0, value } = found.get(i) ?? {};
+      this.#context.answered(request, { kind: 'entry', revision: Number(revision), value: fromBase64(value) });
+    }
+    for (const [i, { resolve }] of queries.entries()) resolve(results[queriesAt[i] ?? -1]);
+    this.#deliver(results[pollAt], beganMs);
+  }
+
+  #deliver(poll: PgResult | undefined, atMs: number): void {
+    const { cursor, incarnation, messages } = poll?.rows[0] ?? {};
+    const last = this.#lastPoll;
+    this.#lastPoll = { cursor: String(cursor), incarnation: String(incarnation), atMs };
+    // A crash empties the messages, a pooler can switch servers without an error, and a process can be paused.
+    const hasGap =
+      last !== undefined &&
+      (this.failure !== undefined ||
+        last.incarnation !== incarnation ||
+        performance.now() > last.atMs + KEEP_MESSAGES_MS);
+    if (hasGap) this.#context.missed?.();
+    const received: readonly (readonly [key: string | null, payload: string])[] = JSON.parse(messages ?? '[]');
+    for (const [key, payload] of received) {
+      if (key === null) this.#context.told(Buffer.from(payload, 'base64'));
+      else this.#context.heard(key, Buffer.from(payload, 'base64'));
+    }
+  }
+
+  /** A success does not end an outage: on a full disk, the polls between the failing writes succeed. */
+  #report(error: GraftError): void {
+    const nowMs = performance.now();
+    const isNew = nowMs > this.#outage.lastMs + 2 * this.#settings.timeoutMs;
+    if (isNew) this.#outage = { sinceMs: nowMs, lastMs: nowMs, reported: new Set() };
+    this.#outage.lastMs = nowMs;
+    const { sinceMs, reported } = this.#outage;
+    if (nowMs < sinceMs + REPORT_AFTER_MS || reported.has(error.message)) return;
+    if (reported.size < MAX_REPORTS_PER_OUTAGE && reported.add(error.message)) this.#context.report(error);
+  }
+}
+
+export function fromBase64(text: string | null | undefined): Uint8Array | undefined {
+  return typeof text === 'string' ? Buffer.from(text, 'base64') : undefined;
+}

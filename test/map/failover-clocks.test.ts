@@ -1,0 +1,125 @@
+// Rule 49, expiry: a failover never shortens the life of a key, and lengthens it by at most a minute.
+import { afterEach, expect, test, vi } from 'vitest';
+import { DateProbe } from '../../src/map/date-probe.js';
+import { LeaderDate } from '../../src/replica/requests/leader-date.js';
+import { Cluster, type Member } from '../replica/members/cluster.js';
+import { clockWithWrongDate } from '../support/settable-clock.js';
+
+const TTL_MS = 200_000;
+const QUIET_MS = 100_000;
+const HOUR_MS = 3_600_000;
+/** Slow heartbeats keep minutes of simulated time cheap. */
+const timings = { heartbeatIntervalMs: 1_000, electionTimeoutMinMs: 3_000, electionTimeoutMaxMs: 5_000 };
+
+afterEach(() => void vi.restoreAllMocks());
+
+interface Scene {
+  readonly cluster: Cluster;
+  readonly members: Member[];
+  /** Restarts the member at this position. */
+  restart(at: number): Promise<void>;
+}
+
+const STORIES: Record<string, (scene: Scene) => Promise<unknown>> = {
+  'a transfer': ({ cluster }) => cluster.run(QUIET_MS),
+  'its restart': async ({ cluster, restart }) => {
+    await cluster.run(QUIET_MS);
+    await restart(2);
+    await cluster.run(3_000);
+  },
+  'a restart of all': async ({ cluster, members, restart }) => {
+    await cluster.run(QUIET_MS);
+    for (const member of members) member.kill();
+    for (const at of [0, 1, 2]) await restart(at);
+  },
+  'a partition in which it missed the last write': async ({ cluster, members }) => {
+    const heal = cluster.cutOff(members[2]);
+    await cluster.write('missed');
+    await cluster.run(QUIET_MS);
+    heal();
+    await cluster.run(5_000);
+  },
+  'an earlier term of its own': async ({ cluster, members: [a, , c] }) => {
+    await cluster.elect(c);
+    await cluster.write('earlier');
+    await cluster.elect(a);
+    await cluster.run(QUIET_MS);
+  },
+};
+
+/** Returns by how many seconds a lock outlives its ttl, if `c`, whose date is wrong by `errorMs`, leads after the story. */
+async function extraSeconds(errorMs: number, story: string): Promise<number> {
+  const cluster = new Cluster();
+  const optionsOf = (id: string) => {
+    const base = () => cluster.all.findLast((each) => each.id === id).clock;
+    // Each process needs the timers that die with it.
+    const timers = {
+      isSimulated: true,
+      nowMs: () => cluster.clock.nowMs(),
+      wallMs: () => cluster.clock.wallMs(),
+      setTimer: (delayMs, callback) => base().setTimer(delayMs, callback),
+      afterPendingInput: (callback) => base().afterPendingInput(callback),
+    };
+    return { timings, clock: clockWithWrongDate(timers, id === 'c' ? errorMs : 0).clock };
+  };
+  const members = await cluster.found('abc', optionsOf);
+  const restart = async (at: number) => {
+    members[at] = await cluster.restart(members[at]);
+  };
+  const dueMs = cluster.clock.nowMs() + TTL_MS;
+  await cluster.settled(members[0].map.set('lock', 'held', { ttlMs: TTL_MS }));
+  await STORIES[story]({ cluster, members, restart });
+  await cluster.elect(members[2]);
+  expect(members[2].isLeader).toBe(true);
+  const isOver = () => members[1].map.peek('lock') === undefined || cluster.clock.nowMs() > dueMs + QUIET_MS;
+  while (!isOver()) await cluster.run(250);
+  return Math.floor((cluster.clock.nowMs() - dueMs) / 1_000);
+}
+
+test.each([
+  [0, 'a transfer', 0],
+  [45_000, 'a transfer', 0],
+  [HOUR_MS, 'a transfer', 0],
+  [-HOUR_MS, 'a transfer', 2],
+  [0, 'its restart', 0],
+  [HOUR_MS, 'its restart', 0],
+  [0, 'a restart of all', 60],
+  [45_000, 'a restart of all', 60],
+  [0, 'a partition in which it missed the last write', 0],
+  [HOUR_MS, 'a partition in which it missed the last write', 0],
+  [HOUR_MS, 'an earlier term of its own', 10],
+])(
+  'a replica whose date is wrong by %i ms leads after %s: a lock lasts at most %i s longer',
+  async (errorMs, story, most) => {
+    const seconds = await extraSeconds(errorMs, story);
+    expect(seconds).toBeGreaterThanOrEqual(0);
+    expect(seconds).toBeLessThanOrEqual(most);
+  },
+);
+
+test("mutant: if a new leader's date counts as it is, a held lock expires", async () => {
+  vi.spyOn(LeaderDate.prototype, 'continueLog').mockImplementation((stamp) => stamp);
+  expect(await extraSeconds(45_000, 'a transfer')).toBeLessThan(-40);
+});
+
+test('mutant: if a replayed command counts as recent, the quiet time is added to the lifetime', async () => {
+  vi.spyOn(LeaderDate.prototype, 'isRecent').mockReturnValue(true);
+  expect(await extraSeconds(0, 'a restart of all')).toBeGreaterThan(90);
+});
+
+test('mutant: without a probe, a restarted replica takes a wrong date for quiet time', async () => {
+  vi.spyOn(DateProbe.prototype, 'update').mockReturnValue();
+  expect(await extraSeconds(HOUR_MS, 'its restart')).toBeLessThan(-90);
+});
+
+test('a quiet map is not written to again after the probes of a failover', async () => {
+  const cluster = new Cluster();
+  const [a, b] = await cluster.found('abc', () => ({ timings }));
+  await cluster.settled(a.map.set('lock', 'held', { ttlMs: HOUR_MS }));
+  await cluster.run(QUIET_MS);
+  const commandIndex = async () => (await cluster.settled(b.map.list())).version;
+  const before = await commandIndex();
+  await cluster.elect(b);
+  await cluster.run(2 * QUIET_MS);
+  expect((await commandIndex()) - before, 'at most one for each follower').toBeLessThanOrEqual(2);
+});

@@ -1,0 +1,54 @@
+// The limit of V8's old generation, however the heap was sized, on real processes.
+import { execFileSync } from 'node:child_process';
+import { totalmem } from 'node:os';
+import { pathToFileURL } from 'node:url';
+import { expect, test } from 'vitest';
+import { compiledSourceDir } from '../support/compiled.js';
+
+const MIB = 1_048_576;
+
+/** Returns sizes in MiB, from a worker if it has `resourceLimits`. */
+async function sizesWith(flags: string, resourceLimits?: object) {
+  const folder = pathToFileURL(await compiledSourceDir());
+  const report = `(async () => {
+    const young = require('node:v8').getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+    const { HeapGauge } = await import('${folder}/host/capacity/heap-gauge.js');
+    const { defaultMaxBytes } = await import('${folder}/map/map-size.js');
+    const gauge = new HeapGauge({});
+    gauge.close();
+    console.log([gauge.read().limitBytes, defaultMaxBytes(), young.space_used_size + young.space_available_size].join());
+  })()`;
+  const worker = `new worker_threads.Worker(...${JSON.stringify([report, { eval: true, resourceLimits }])})`;
+  const args = [...flags.split(' ').filter(Boolean), '-e', resourceLimits ? worker : report];
+  const output = execFileSync(process.execPath, args, { env: {}, encoding: 'utf8' });
+  const [heap, map, semiSpace] = output.split(',').map((bytes) => Math.round(Number(bytes) / MIB));
+  return { heap, map, semiSpace };
+}
+
+const percentage = (100 * 256.5 * MIB) / Math.min(totalmem(), process.constrainedMemory() || Infinity);
+
+test.each([
+  ['--max-old-space-size=256', undefined],
+  ['--max-heap-size=448 --max-semi-space-size=64', undefined],
+  ['--max-heap-size=448 --max_semi_space_size=33', undefined],
+  ['', { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 100 }],
+  ['--max-old-space-size=256', { maxOldGenerationSizeMb: 100 }],
+  ...(process.allowedNodeEnvironmentFlags.has('--max-old-space-size-percentage')
+    ? [[`--max-old-space-size-percentage ${percentage} --max-old-space-size=100`, undefined]]
+    : []),
+])('with the flags "%s" and the worker limits %j, state has 256 MiB', async (flags, resourceLimits) => {
+  expect(await sizesWith(flags, resourceLimits)).toMatchObject({ heap: 256, map: 108 });
+});
+
+test.each([
+  [259, 109],
+  [560, 244],
+  [1_120, 496],
+])(
+  'if V8 divides %i MiB by itself, the guard counts the old generation, and a map keeps its %i MiB',
+  async (total, map) => {
+    // The minimum is clamped to the maximum, which makes that visible.
+    const sizes = await sizesWith(`--max-heap-size=${total} --min-semi-space-size=512`);
+    expect(sizes).toMatchObject({ heap: total - 3 * sizes.semiSpace, map });
+  },
+);

@@ -1,0 +1,9 @@
+import type { Instant } from '../../../src/base/instants.js';
+import type { MemberInput } from '../../../src/pool/core/member-io.js';
+import type { VoterInput } from '../../../src/pool/core/voter/voter-io.js';
+
+/** An input without its instant, which the runner of the machine adds. */
+type Without<Time, Input> = Input extends unknown ? Omit<Input, keyof Time> : never;
+
+export type VoterCommand = Without<{ nowMs: number }, VoterInput>;
+export type MemberCommand = Without<Instant, MemberInput>;

@@ -1,0 +1,31 @@
+import { type NodeId, parseNodeId } from '../../../../src/base/names.js';
+import { Electorate } from '../../../../src/election/core/electorate.js';
+import { Configuration } from '../../../../src/replica/core/membership/configuration.js';
+import type { LogViewOptions, RecoveredLog } from '../../../../src/replica/core/replication/log-view.js';
+import { Replicator } from '../../../../src/replica/core/replication/replicator.js';
+
+export const [A, B, C] = [parseNodeId('a'), parseNodeId('b'), parseNodeId('c')];
+export const VOTERS: readonly NodeId[] = [A, B, C];
+export const EMPTY_LOG: LogViewOptions = { base: { term: 0, index: 0 }, positions: [] };
+
+/** The log of one of three voters, which agreed on their storage ids long ago: 1, 2 and 3. */
+export function recoveredLogOf(id: NodeId, log: LogViewOptions): RecoveredLog {
+  const seats = VOTERS.map((voter, at) => ({ voter, storageId: at + 1 }));
+  return {
+    storageId: VOTERS.indexOf(id) + 1,
+    hardState: { term: 1, votedFor: A },
+    log: { ...log, isRestarted: false },
+    snapshotIndex: 0,
+    voters: { version: 1, seats, isInForce: true },
+    snapshotVoters: undefined,
+    votersInLog: [],
+  };
+}
+
+export function replicatorOf(id: NodeId, log: LogViewOptions): Replicator {
+  const recovered = recoveredLogOf(id, log);
+  const electorate = new Electorate({ voters: VOTERS, size: VOTERS.length });
+  const own = { voter: id, storageId: recovered.storageId };
+  const configuration = new Configuration({ electorate, own, written: recovered.voters, inLog: [] });
+  return new Replicator({ configuration, resendAfterMs: 100, recovered });
+}
