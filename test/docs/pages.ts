@@ -25,10 +25,10 @@ export async function readPage(path: string): Promise<Page> {
   return { path, text: await readFile(manualPath(path), 'utf8') };
 }
 
-/** Every page: those beside the README, and those in the folders for users. */
+/** Every page: those beside the README, those in the folders for users, and the products' in src/. */
 export async function readPages(): Promise<readonly Page[]> {
   const paths = await readdir(project);
-  for (const folder of ['deploy', 'docs', 'examples', 'test/findings']) {
+  for (const folder of ['deploy', 'docs', 'examples', 'src', 'test/findings']) {
     paths.push(...(await readdir(manualPath(folder), { recursive: true })).map((name) => `${folder}/${name}`));
   }
   const pages = paths.filter((path) => path.endsWith('.md') && !path.includes('node_modules'));

@@ -44,7 +44,7 @@ const REPOSITORY = ['src', 'test', 'scripts', 'bench', 'proto', 'deploy', 'examp
  * define an interface which the API report lacks, such as a wire format or the output of a command.
  */
 const SUBJECTS: readonly (readonly [pages: RegExp, paths: readonly string[]])[] = [
-  [/^docs\/internals\/|^CONTRIBUTING/, REPOSITORY],
+  [/^docs\/internals\/|^CONTRIBUTING|^src\//, REPOSITORY],
   [/^test\/findings\//, ['test/findings']],
   [/^examples\//, ['examples']],
   [/guide\/recipes/, ['examples/recipes']],
