@@ -72,7 +72,7 @@ const expensive = [
   'test/docs/{backup-program,cli,client,dashboard,examples,pools,programs,replica}.test.ts',
   'test/docs/recipes/key-locks.test.ts',
   'test/election/core/{stories/gone-peers,worlds}.test.ts',
-  'test/election/{storage/crash,storage/disk-faults,wire/agreement}.test.ts',
+  'test/election/storage/{crash,disk-faults}.test.ts',
   'test/host/{backup-gaps,bounds,call-bursts,call-routing,existing-cluster,rationing}.test.ts',
   'test/host/{calls,group-backups,hazards,host-recovery,machine-versions,memory,mutants}.test.ts',
   'test/host/{operations,placement}/*.test.ts',
@@ -111,6 +111,7 @@ const expensive = [
   'test/verification/simulation/{balance,hosts,overload,pools,replicas,unwell}/**/*.test.ts',
   'test/verification/simulation/{connectivity,timings,weather}.test.ts',
   'test/verification/{chaos,fuzz,model,*-model,replica-worlds}/**/*.test.ts',
+  'test/wire/agreement.test.ts',
   'test/{host,replica}/disk-space.test.ts',
 ];
 /** These run only with `--all` too. The processes of one file use more than half a core, so few files run at a time. */

@@ -4,6 +4,6 @@ import { pathToFileURL } from 'node:url';
 
 /** Imports `graft-election/replica` from a build. Release 1.2, which `--beside` may name, has that entry file in host/. */
 export function importReplicaEntry(library) {
-  const path = ['replica', 'host'].map((folder) => join(library, folder, 'index.js')).find(existsSync);
-  return import(pathToFileURL(path).href);
+  const folder = existsSync(join(library, 'host/index.js')) ? 'host' : 'replica';
+  return import(pathToFileURL(join(library, folder, 'index.js')).href);
 }

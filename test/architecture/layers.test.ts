@@ -52,7 +52,19 @@ const INNER_LAYERS: Readonly<Record<string, readonly string[]>> = {
     ...['replica-shell.ts', 'replica.ts', 'index.ts'],
   ],
   host: [
-    ...['core', 'wire', 'storage', 'capacity', 'catalogue', 'options.ts', 'links', 'local', 'host-parts.ts'],
+    ...[
+      'core/preference-order.ts',
+      'core/covers',
+      'core',
+      'wire',
+      'storage',
+      'capacity',
+      'catalogue',
+      'options.ts',
+      'links',
+      'local',
+      'host-parts.ts',
+    ],
     ...['operations', 'calls', 'backup', 'host-shell.ts', 'replica-host.ts'],
   ],
 };
@@ -175,6 +187,7 @@ describe('the check finds', () => {
     ['src/replica/log/a.ts', '../machine/apply-queue.js'],
     ['src/replica/requests/a.ts', '../replica-shell.js'],
     ['src/replica/a.ts', '../base/errors.js'],
+    ['src/host/core/covers/a.ts', '../host-core.js'],
     ['src/host/links/a.ts', '../local/group-run.js'],
     ['src/client/a.ts', '../cli/main.js'],
     ['src/client/a.ts', '../kv/server/kv-server.js'],

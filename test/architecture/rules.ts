@@ -1,5 +1,5 @@
 import { type Import, mentions, type SourceFile } from './source-file.js';
-import type { Token } from './tokens.js';
+import { moduleVariables, mutableConstants, mutableStatics, unusedResults } from './statements.js';
 
 export interface Rule {
   readonly claim: string;
@@ -52,6 +52,8 @@ const inFolder = (folder: string) => (path: string) => path.startsWith(`${folder
 const isLibrary = (path: string) => inSource(path) && !inFolder('src/testing')(path) && !inFolder('src/cli/demo')(path);
 
 const isPure = (path: string) => /^src\/(?:base|\w+\/core)\//.test(path);
+const isCodec = (path: string) => /^src\/(?:\w+\/)?wire\//.test(path);
+const isStorage = (path: string) => /^src\/(?:\w+\/)?storage\//.test(path);
 const CORE_CLASSES = ['Elector', 'Replicator', 'RaftGroup', 'VoterRules', 'MemberRules'];
 const isUserSide = ({ path }: SourceFile) => inFolder('src/thread/user')(path);
 
@@ -100,6 +102,46 @@ export const RULES: readonly Rule[] = [
     innocent: { path: 'src/host/core/a.ts', text: "import type { StorageId } from '../../election/core/seats.js';" },
   },
   {
+    claim: "the cores of a host know only a replica's membership",
+    binds: inFolder('src/host/core'),
+    breaches: (file) => importing(file, ({ target }) => /^src\/replica\/(?!core\/membership\/)/.test(target)),
+    mutants: [
+      { path: 'src/host/core/a.ts', text: "import { RaftGroup } from '../../replica/core/raft/raft-group.js';" },
+    ],
+    innocent: {
+      path: 'src/host/core/a.ts',
+      text: "import { rosterOf } from '../../replica/core/membership/roster.js';",
+    },
+  },
+  {
+    claim: 'codecs import only pure code and other codecs',
+    binds: isCodec,
+    breaches: (file) =>
+      importing(file, ({ target }) => target.startsWith('src/') && !isPure(target) && !isCodec(target)),
+    mutants: [
+      { path: 'src/pool/wire/a.ts', text: "import { systemClock } from '../../runtime/clock.js';" },
+      {
+        path: 'src/replica/wire/a.ts',
+        text: "import { nodeFileSystem } from '../../storage/files/node-file-system.js';",
+      },
+    ],
+    innocent: { path: 'src/pool/wire/a.ts', text: "import { refuse } from '../../wire/fields.js';" },
+  },
+  {
+    claim: 'storage imports only pure code, codecs and other storage',
+    binds: isStorage,
+    breaches: (file) =>
+      importing(
+        file,
+        ({ target }) => target.startsWith('src/') && ![isPure, isCodec, isStorage].some((is) => is(target)),
+      ),
+    mutants: [
+      { path: 'src/election/storage/a.ts', text: "import { systemClock } from '../../runtime/clock.js';" },
+      { path: 'src/host/storage/a.ts', text: "import { Replica } from '../../replica/replica.js';" },
+    ],
+    innocent: { path: 'src/host/storage/a.ts', text: "import { decode } from '../../replica/wire/codec.js';" },
+  },
+  {
     claim: 'only the host imports its rules',
     binds: (path) => inSource(path) && !inFolder('src/host')(path),
     breaches: (file) => importing(file, ({ target }) => /^src\/host\/core\/(?!covers\/)/.test(target)),
@@ -119,7 +161,7 @@ export const RULES: readonly Rule[] = [
   },
   {
     claim: 'a member of a pool has no disk: it imports no files, storage or voter',
-    binds: (path) => inFolder('src/pool/member')(path) || inFolder('src/pool/core/member')(path),
+    binds: (path) => ['member', 'buckets', 'core/member'].some((folder) => inFolder(`src/pool/${folder}`)(path)),
     breaches: (file) =>
       importing(file, ({ target }) => /^(?:node:)?fs\b|^src\/(?:storage|pool\/(?:storage|voter))\//.test(target)),
     mutants: [
@@ -327,66 +369,3 @@ export const RULES: readonly Rule[] = [
     innocent: { path: 'src/election/node/node.ts', text: 'clock.setTimer(100, () => clearTimeout(timer));' },
   },
 ];
-
-const PURE_BUILT_IN =
-  /^(?:new [\w.]+|(?:de|en)codeURI\w*|String|Number|BigInt|RegExp|atob|btoa|structuredClone|(?:JSON|Array|Intl)\.\w+)$/;
-
-/** Finds statements that consist of one call of a built-in, or of one `new`. */
-function unusedResults(tokens: readonly Token[]): readonly string[] {
-  return tokens.flatMap(({ kind, text }, index) => {
-    if (kind === 'string' || ![';', '{', '}', ')', 'else', 'void'].includes(text)) return [];
-    const head = tokens.slice(index + 1, index + 6).map((token) => (token.text === 'new' ? 'new ' : token.text));
-    const opening = head.indexOf('(');
-    const callee = head.slice(0, opening).join('');
-    if (opening < 0 || !PURE_BUILT_IN.test(callee)) return [];
-    return tokens[closingOf(tokens, index + 1 + opening) + 1]?.text === ';' ? [`discards the result of ${callee}`] : [];
-  });
-}
-
-function closingOf(tokens: readonly Token[], opening: number): number {
-  const depth = tokens[opening]?.depth;
-  return tokens.findIndex((token, at) => at > opening && token.depth === depth);
-}
-
-function moduleVariables(tokens: readonly Token[]): readonly string[] {
-  return tokens
-    .filter(({ kind, text, depth }) => depth === 0 && kind === 'word' && (text === 'let' || text === 'var'))
-    .map(({ text }) => `a module-level ${text}`);
-}
-
-/**
- * Finds constants that hold something to change: an object of a class, an array or an empty object, unless the type or
- * `as const` forbids it.
- */
-function mutableConstants(tokens: readonly Token[]): readonly string[] {
-  return tokens.flatMap(({ kind, text, depth }, index) => {
-    if (depth !== 0 || kind !== 'word' || text !== 'const') return [];
-    const name = tokens[index + 1]?.text;
-    const assigned = tokens.findIndex((token, at) => at > index && token.depth === 0 && token.text === '=');
-    const annotation = tokens.slice(index + 2, assigned).map((token) => token.text);
-    if (assigned === -1 || annotation.some((word) => /^(?:readonly|Readonly\w*)$/.test(word))) return [];
-    const [first, second] = [tokens[assigned + 1], tokens[assigned + 2]];
-    const isInstance = first?.text === 'new' && second?.text !== 'URL';
-    const isEmptyObject = first?.text === '{' && second?.text === '}';
-    const isArray = first?.text === '[' && first.kind === 'mark';
-    if (!isInstance && !isEmptyObject && !(isArray && !isAsConst(tokens, assigned + 1))) return [];
-    return [`a module-level constant to fill: ${name}`];
-  });
-}
-
-function isAsConst(tokens: readonly Token[], opening: number): boolean {
-  const closing = closingOf(tokens, opening);
-  return tokens[closing + 1]?.text === 'as' && tokens[closing + 2]?.text === 'const';
-}
-
-function mutableStatics(tokens: readonly Token[]): readonly string[] {
-  return tokens.flatMap(({ kind, text }, index) => {
-    if (kind !== 'word' || text !== 'static') return [];
-    // In a generic method, `=` gives the default of a type parameter.
-    if (tokens[index + 2]?.text === '<') return [];
-    const end = tokens.findIndex((token, at) => at > index && ['=', '(', '{', ';'].includes(token.text));
-    const declaration = tokens.slice(index + 1, end).map((token) => token.text);
-    const isField = tokens[end]?.text === '=' || tokens[end]?.text === ';';
-    return isField && !declaration.includes('readonly') ? [`a static field to write: ${declaration[0]}`] : [];
-  });
-}

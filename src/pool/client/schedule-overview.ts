@@ -1,5 +1,5 @@
 import type { ScheduleStatus } from '../../schedule/core/schedule.js';
-import { type ListedSchedules, parseRelayedSchedules } from '../../schedule/schedule-json.js';
+import { type ListedSchedules, parseRelayedSchedules } from '../../schedule/core/schedule-json.js';
 import type { MemberReport } from '../wire/bucket-json.js';
 import type { PoolReport } from '../wire/codec.js';
 

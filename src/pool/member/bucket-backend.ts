@@ -1,6 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import type { Timers } from '../../runtime/clock.js';
-import { fitPoolSchedules, jsonBytes } from '../../schedule/schedule-json.js';
+import { fitPoolSchedules, jsonBytes } from '../../schedule/core/schedule-json.js';
 import type { BucketReply, OpenBucket } from '../buckets/bucket-driver.js';
 import type { ElectionName, Session } from '../core/ids.js';
 import type { BucketMessage, FromBucket } from '../core/jetstream/bucket-member-io.js';

@@ -1,5 +1,5 @@
 import type { ScheduleStatus } from '../../schedule/core/schedule.js';
-import { firstSchedules, scheduleRank } from '../../schedule/schedule-json.js';
+import { firstSchedules, scheduleRank } from '../../schedule/core/schedule-json.js';
 import { MAX_SCHEDULE_PAGE_BYTES } from '../wire/codec.js';
 
 const PAGE_INTERVAL_MS = 250;

@@ -3,7 +3,7 @@ import {
   parseRelayedSchedules,
   type RelayedSchedule,
   withoutRuns,
-} from '../../schedule/schedule-json.js';
+} from '../../schedule/core/schedule-json.js';
 import { isElectionName, type PoolName } from '../core/ids.js';
 import type { Frame } from '../core/messages.js';
 import type { VoterRules } from '../core/voter/voter-rules.js';

@@ -7,8 +7,8 @@ import { isNodeId, type NodeId } from '../../base/names.js';
 import { sanitizeRemoteText } from '../../base/printable.js';
 import { MAX_TIMING_MS } from '../../base/timings.js';
 import type { ScheduleStatus } from '../../schedule/core/schedule.js';
+import { readListedSchedules } from '../../schedule/core/schedule-json.js';
 import { readTriggerOutcome, readTriggerRequest } from '../../schedule/core/trigger.js';
-import { readListedSchedules } from '../../schedule/schedule-json.js';
 import { type ElectionName, isElectionName, type Session } from '../core/ids.js';
 import type {
   ElectionRecord,

@@ -31,7 +31,7 @@ import {
 import type { Timings } from '../../base/timings.js';
 import type { Measured, MeasuredWithLosses, Spread } from '../../election/core/tuning/measured.js';
 import type { ScheduleStatus } from '../../schedule/core/schedule.js';
-import { type ListedSchedules, readListedSchedules } from '../../schedule/schedule-json.js';
+import { type ListedSchedules, readListedSchedules } from '../../schedule/core/schedule-json.js';
 import type { Arrival } from './inquirer.js';
 import { CONTROL_ERRORS, CONTROL_VERSION, type ControlError } from './protocol.js';
 

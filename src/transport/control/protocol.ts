@@ -3,9 +3,9 @@ import { causeText, GraftError } from '../../base/errors.js';
 import { parseJsonObject } from '../../base/json.js';
 import { type ClusterName, describe, isNodeId, type NodeId } from '../../base/names.js';
 import type { NodeControls } from '../../election/rpc-driver.js';
+import { fitSchedules, jsonBytes } from '../../schedule/core/schedule-json.js';
 import type { TriggerOutcome, TriggerRequest } from '../../schedule/core/trigger.js';
 import { toTriggerOutcome } from '../../schedule/remote-trigger.js';
-import { fitSchedules, jsonBytes } from '../../schedule/schedule-json.js';
 import { decodeTriggerBody } from './trigger-request.js';
 
 /** Fields may be added within a version, but their meaning never changes. */

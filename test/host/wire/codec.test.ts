@@ -1,4 +1,4 @@
-// The bundles between hosts. test/election/wire/agreement.test.ts compares their generated code with protobufjs's.
+// The bundles between hosts. test/wire/agreement.test.ts compares their generated code with protobufjs's.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';

@@ -1,9 +1,9 @@
 // The status of schedules as it travels to operators. It is the same JSON for clusters and for both kinds of pool.
 
-import { isCount, type JsonObject, readValidItems, tryParseJson } from '../base/json.js';
-import { isClusterName } from '../base/names.js';
-import { shortLine } from '../base/printable.js';
-import { isTime, readRunStatus, type ScheduleStatus } from './core/schedule.js';
+import { isCount, type JsonObject, readValidItems, tryParseJson } from '../../base/json.js';
+import { isClusterName } from '../../base/names.js';
+import { shortLine } from '../../base/printable.js';
+import { isTime, readRunStatus, type ScheduleStatus } from './schedule.js';
 
 /** The most entries that are read from one message. */
 const MAX_LISTED = 2_000;

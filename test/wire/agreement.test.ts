@@ -2,18 +2,18 @@
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
-import { type Fields, type StaticType, staticProtobufjs } from '../../../scripts/build/static-protobufjs.mjs';
-import { annotationsOf, enumNames, readSchema } from '../../../scripts/build/wire-schema.mjs';
-import type { Message } from '../../../src/base/messages.js';
-import { encodeFrame, encodeMessage } from '../../../src/election/wire/codec.js';
-import * as graftCode from '../../../src/election/wire/graft.pb.js';
-import * as hostCode from '../../../src/host/wire/host.pb.js';
-import * as poolCode from '../../../src/pool/wire/pool.pb.js';
-import * as replicaCode from '../../../src/replica/wire/replica.pb.js';
-import * as peerCode from '../../../src/transport/grpc/peer.pb.js';
-import { WireReader, WireWriter } from '../../../src/wire/protobuf.js';
-import { rounds } from '../../support/rounds.js';
-import { arbitraryMessages, MESSAGE_KINDS } from './arbitrary-messages.js';
+import { type Fields, type StaticType, staticProtobufjs } from '../../scripts/build/static-protobufjs.mjs';
+import { annotationsOf, enumNames, readSchema } from '../../scripts/build/wire-schema.mjs';
+import type { Message } from '../../src/base/messages.js';
+import { encodeFrame, encodeMessage } from '../../src/election/wire/codec.js';
+import * as graftCode from '../../src/election/wire/graft.pb.js';
+import * as hostCode from '../../src/host/wire/host.pb.js';
+import * as poolCode from '../../src/pool/wire/pool.pb.js';
+import * as replicaCode from '../../src/replica/wire/replica.pb.js';
+import * as peerCode from '../../src/transport/grpc/peer.pb.js';
+import { WireReader, WireWriter } from '../../src/wire/protobuf.js';
+import { arbitraryMessages, MESSAGE_KINDS } from '../election/wire/arbitrary-messages.js';
+import { rounds } from '../support/rounds.js';
 
 const graft = await staticProtobufjs();
 
