@@ -1,27 +1,47 @@
-// docs/internals/verification.md lists the invariants that the simulation checks.
+// docs/internals/verification.md leaves the definitions of the simulation's invariants to the checkers that it links to.
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { drawPlan } from '../../src/testing/nodes/draw-plan.js';
 import { everyInvariant } from '../../src/testing/nodes/invariants/index.js';
 import { everyPoolInvariant } from '../../src/testing/pools/invariants.js';
 import { calmPoolPlan } from '../../src/testing/pools/plan.js';
+import { HOST_INVARIANTS } from '../verification/simulation/hosts/invariants.js';
 import { EXCUSES, OPERATOR_INVARIANTS } from '../verification/simulation/replicas/operator/invariants.js';
 import { REPLICA_INVARIANTS } from '../verification/simulation/replicas/replica-invariants.js';
 import { readPage } from './pages.js';
 
-const { text } = await readPage('docs/internals/verification.md');
+const { path, text } = await readPage('docs/internals/verification.md');
+
+/** The source of the checker that the page links to, and of the files from which that takes invariants. */
+function checkerOf(world: string): string {
+  const link = new RegExp(String.raw`^\| ${world} \| \[[^\]]+\]\(([^)]+)\)`, 'm').exec(text)?.[1] ?? '';
+  const file = new URL(link, new URL(`../../${path}`, import.meta.url));
+  const source = readFileSync(file, 'utf8');
+  const others = link.endsWith('/index.ts')
+    ? readdirSync(new URL('.', file))
+    : [...source.matchAll(/GRANT_INVARIANTS \} from '(.+)\.js'/g)].map(([, name]) => `${name}.ts`);
+  return [source, ...others.map((name) => readFileSync(new URL(name, file), 'utf8'))].join('\n');
+}
+
+/** The invariants that follow a doc comment, as a class or as a row of a table. */
+function definedIn(source: string): readonly string[] {
+  const classes = /\*\/\n(?:export )?class \w+ implements \w*Invariant \{\n {2}readonly name = '(.+)';/g;
+  const rows = /\*\/\n {2}'?([^':\n]+)'?: \{ kind:/g;
+  return [...source.matchAll(classes), ...source.matchAll(rows)].map(([, name = '']) => name);
+}
 
 test.each([
   ['nodes', everyInvariant(drawPlan(1)).map(({ name }) => name)],
   ['pools', everyPoolInvariant(calmPoolPlan()).map(({ name }) => name)],
   ['replicas', Object.keys(REPLICA_INVARIANTS)],
   ['operations', Object.keys(OPERATOR_INVARIANTS)],
-])('the page lists every invariant of %s, and no other', (product, names) => {
-  const section = text.split(/^#+ /m).find((part) => part.startsWith(`Invariants of ${product}\n`)) ?? '';
-  const [, ...listed] = section.match(/(?<=^\| )[^|]+(?= \|)/gm) ?? [];
-  expect(listed.sort()).toEqual(names.sort());
+  ['hosts', Object.keys(HOST_INVARIANTS)],
+])('the linked checker defines every invariant of %s, and no other', (world, names) => {
+  expect([...definedIn(checkerOf(world))].sort()).toEqual(names.sort());
 });
 
-test("the page lists every excuse of the operator's worlds, and no other", () => {
-  const rows = [...text.matchAll(/^\| (loss|expiry|outage) \| (.+) \|$/gm)];
-  expect(rows.map(([, harm, cause]) => `excused ${harm}: ${cause}`)).toEqual(Object.values(EXCUSES));
+test("the linked checker lists every excuse of the operator's worlds, and no other", () => {
+  expect(checkerOf('operations').match(/excused (?:loss|expiry|outage): .+(?=['"],$)/gm)).toEqual(
+    Object.values(EXCUSES),
+  );
 });

@@ -21,8 +21,7 @@ describe.each([
     expect(firstSeed).toBeLessThanOrEqual(withinSeeds);
     const home = withBug(sound, bug);
     const { failures } = await sweep({ kind, ranges: [{ from: firstSeed, count: 1 }], workers: 1, home });
-    // If it is another seed now, `npm run simulate -- --bugs` finds it. Write it into the list of bugs and into
-    // docs/internals/verification.md.
+    // If it is another seed now, `npm run simulate -- --bugs` finds it. Write it into the list of bugs.
     expect(failures.map(({ seed, invariant }) => ({ seed, invariant }))).toEqual([
       { seed: firstSeed, invariant: breaks[0] },
     ]);

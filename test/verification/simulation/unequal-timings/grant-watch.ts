@@ -4,7 +4,14 @@ import { type PlanTimings, timingsOf } from '../../../../src/testing/engine/proc
 import { LONGER_WAIT, RESTART_COVERAGE, SHORTER_GRANT } from './plan.js';
 
 export const GRANT_INVARIANTS = {
+  /**
+   * A quorum of the leader's newest configuration has given grants that last until the lease ends. Once a leader has
+   * slept, any answered beat counts as a grant.
+   */
   'a quorum backs every lease': { kind: 'safety', source: 'rules 8, 35 and G7' },
+  /**
+   * A directory gives no pre-vote while the grant of one of its heartbeat responses lasts, whichever process sent that.
+   */
   'grants are kept': { kind: 'safety', source: 'rule 7' },
 } as const;
 

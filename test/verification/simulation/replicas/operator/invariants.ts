@@ -1,13 +1,36 @@
-/** What has to hold whatever the operator does. docs/internals/verification.md says what each means. */
+/** What has to hold whatever the operator does. */
 export const OPERATOR_INVARIANTS = {
+  /**
+   * A read has every earlier write of its cluster, and all that were in the directory or backup from which that was
+   * recovered. A restore overwrites none.
+   */
   'no acknowledged write is lost': { kind: 'safety', source: 'rules 17 to 22, 30 and 43' },
+  /**
+   * No new cluster elects a leader after it has run beside a working one, or with the state of a vanished directory in
+   * memory.
+   */
   'no cluster is replaced by accident': { kind: 'safety', source: 'rules 40 and 43' },
+  /** A key lives for its ttl, whatever the clocks of followers show or have shown. */
   'no key expires early': { kind: 'safety', source: 'rule 49' },
+  /**
+   * It verifies, and has every write that was acknowledged before the call; a stale one, every write that its replica
+   * had applied.
+   */
   'a backup is complete': { kind: 'safety', source: 'rule 42' },
+  /** A running replica that has state delivers one within four attempts. */
   'a stale backup needs no disk': { kind: 'liveness', source: 'rule 42' },
+  /** No change makes the quorum depend on a directory that has been gone or failing for a second. */
   'a change keeps a quorum that can write': { kind: 'liveness', source: 'rule 35' },
+  /** No process opens its log more than 100 times in a second. */
   'reopening backs off': { kind: 'liveness', source: 'rule 18' },
+  /**
+   * Only a damaged directory is called corrupt, only a recovery replaces a cluster, and nobody reports an impossible
+   * error.
+   */
   'every error has a cause': { kind: 'safety', source: 'rules 14 and 30' },
+  /**
+   * Within 30 s every replica with a working disk is a member, writes and reads, in some worlds again after a blackout.
+   */
   'the cluster commits after healing': { kind: 'liveness', source: 'rules 18, 28, 38 and 43' },
 } as const;
 
