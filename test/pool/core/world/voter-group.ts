@@ -80,7 +80,7 @@ export class VoterGroup {
 
   /**
    * A sole founder with an empty disk founds another set if it reaches nobody, unless its state is `existing` ("A second
-   * cluster is founded" in docs/internals/assumptions.md). One of several founders needs no such protection.
+   * cluster is founded" in docs/reference/guarantees.md). One of several founders needs no such protection.
    */
   #preventSecondSet(machine: VoterMachine): void {
     const { settingsOf, invariants } = this.#options;
