@@ -2,7 +2,7 @@
 const BY_ORIGIN = {
   JavaScript: 'await false import null true using yield',
   'Node.js': `AbortError AsyncLocalStorage Buffer ERR_MODULE_NOT_FOUND ExperimentalWarning UV_THREADPOOL_SIZE execFileSync fetch process.env
-    process.on() process.once() requestCert`,
+    process.on() process.once() recursive requestCert`,
   'npm, TypeScript and bundlers': `--allow-git --external --format -g EALLOWGIT ERR_PNPM_GIT_DEP_PREPARE_NOT_ALLOWED allowScripts
     commonjs esnext node16 nodenext onlyBuiltDependencies prepare`,
   'operating systems and supervisors': `--init -i CAP_DAC_OVERRIDE CAP_FOWNER ENOTEMPTY F_FULLFSYNC ReadWritePaths TMPDIR maxslewrate mv
@@ -10,7 +10,7 @@ const BY_ORIGIN = {
   HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT',
   TLS: 'CERT_HAS_EXPIRED clientAuth serverAuth socket.authorizationError tlsClientError',
   gRPC: 'ServerCredentials.createSsl() forceShutdown tryShutdown',
-  NATS: `allow_responses credsAuthenticator() domain handshake_first max_subscriptions response_type sync_interval tls_first
+  NATS: `STREAM.MSG.GET allow_responses credsAuthenticator() domain handshake_first max_subscriptions response_type sync_interval tls_first
     tls.handshakeFirst urls`,
   'PostgreSQL, pg and PgBouncer': 'TRUNCATE pg.Client public server_login_retry synchronous_commit',
   'Next.js': 'NEXT_MANUAL_SIG_HANDLE',
@@ -29,14 +29,15 @@ const BY_ORIGIN = {
     'blob db.batch() error.cause.code migrations.slice() query.toSQL() randomUUID() select super.execute()',
   'units and time zones': 'UTC',
   'examples and placeholders':
-    'Acme BACKUP_DIR BACKUP_PORT DATABASE_URL DIR.SUFFIX LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old orders.eu x x.b',
+    'Acme BACKUP_DIR BACKUP_PORT DATABASE_URL DIR.SUFFIX FILE.RANDOM.part LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old orders.eu x x.b',
   'ours, but described as removed or internal': `DEFAULT_TIMINGS GraftTimingsDiffer INPUT_OVERFLOW MISSING_HANDLER NodeClock
+    Hearer NodeClockOptions PoolHearer shared
     OWN_CONNECTION_DEFAULTS Patience RELAXED_TIMINGS Refusal Replica.takeSnapshot SharedParts Sometimes StateMachine.defersVersion SteppedDown
     Trace adviseTimings allSometimes b059ac5f crowd describePlan describeSchedule drawPlan isClusterName isNodeId onEncoded rehearse
     systemClock warmUp`,
   'mistakes that are refused': '--write-ids demoted grantVotes onStateChange',
   'ours, in input or output that has no public type':
-    'CRON_TZ GraftPoolSchedule GraftWarning TZ current err graft_keys graft_messages periods reigns rejects ttl yes',
+    'CRON_TZ GraftPoolSchedule GraftWarning TZ blocked current err graft_keys graft_messages manual ok periods reigns rejects ttl unknown yes',
 };
 
 export const EXCEPTIONS: readonly string[] = Object.values(BY_ORIGIN).join(' ').split(/\s+/);
