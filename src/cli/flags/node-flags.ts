@@ -1,4 +1,3 @@
-import { MAX_TIMER_MS } from '../../base/instants.js';
 import { isTimingsName, RELAXED_TIMINGS, type Timings } from '../../base/timings.js';
 import type { GrpcRpcDriver } from '../../transport/grpc/index.js';
 import { HttpRpcDriver } from '../../transport/http/index.js';
@@ -95,5 +94,5 @@ export async function createDriver(
   if (listenText !== undefined) throw new UsageError('--listen is for nodes over HTTP or gRPC: give --peers too');
   const source = await natsSource(flags, env, `graft ${command} ${flags.required('id')}`);
   // Wait indefinitely for the first connection, as after losing one.
-  return new NatsRpcDriver(source, { allowStepDown, allowAdmin, initTimeoutMs: MAX_TIMER_MS });
+  return new NatsRpcDriver(source, { allowStepDown, allowAdmin, initTimeoutMs: Number.POSITIVE_INFINITY });
 }

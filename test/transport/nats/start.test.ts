@@ -251,9 +251,20 @@ describe('new NatsRpcDriver', () => {
     expect(create).toThrow(complaint);
   });
 
-  it.each([0, -1, Number.NaN, Number.POSITIVE_INFINITY, 2 ** 31])('refuses limits of %s ms', (limit) => {
+  it.each([0, -1, Number.NaN, 2 ** 31])('refuses limits of %s ms', (limit) => {
     expect(() => new NatsRpcDriver({}, { initTimeoutMs: limit })).toThrow(`initTimeoutMs is ${limit}`);
     expect(() => new NatsRpcDriver({}, { closeTimeoutMs: limit })).toThrow(`closeTimeoutMs is ${limit}`);
+  });
+
+  it('takes Infinity as the limit for the start, but not for closing', async () => {
+    await using late = await NatsServer.start();
+    await late.kill();
+    const driver = new NatsRpcDriver({ servers: late.url }, { initTimeoutMs: Infinity });
+    const initialised = driver.init(recorder());
+    await late.restart();
+    await expect(initialised).resolves.toBeUndefined();
+    await driver.close();
+    expect(() => new NatsRpcDriver({}, { closeTimeoutMs: Infinity })).toThrow('closeTimeoutMs is Infinity');
   });
 
   it('refuses an unknown option by its name', () => {
