@@ -21,6 +21,8 @@ export interface ChannelContext {
   readonly ended: (error: GraftError) => void;
   /** Where the owner's permissions are documented, for errors about a missing one. */
   readonly permissions: string;
+  /** @internal Whether the owner must receive what others publish on the same connection. */
+  readonly needsEcho?: boolean | undefined;
 }
 
 export interface Channel {

@@ -43,10 +43,10 @@ export class TypedChannel<Message, Address extends string = string> {
     options: TypedChannelOptions<Message, string> & Omit<ChannelContext, 'receive'>,
     signal?: AbortSignal,
   ): Promise<TypedChannel<Message>> {
-    const { id, subjects, report, ended, permissions } = options;
+    const { id, subjects, report, ended, permissions, needsEcho } = options;
     let mayKeep = false;
     const receive = (subject: string, payload: Uint8Array): void => deliver(options, subject, payload, mayKeep);
-    const channel = await driver.openChannel({ id, subjects, receive, report, ended, permissions }, signal);
+    const channel = await driver.openChannel({ id, subjects, receive, report, ended, permissions, needsEcho }, signal);
     mayKeep = channel.payloadsMayBeKept === true;
     const bytes: ByteChannel<string> = {
       get longestPayload() {

@@ -190,6 +190,7 @@ export class Voter implements AsyncDisposable {
         driver: rpc,
         id: this.id,
         subjects: [OF_ALL_POOLS, AMONG_VOTERS],
+        needsEcho: true,
         receive: (message, subject) => this.#receive(message, subject),
         report: this.#reporter.report,
         ended: (error) => this.#closeWithError(error),

@@ -1,3 +1,4 @@
+import { GraftError } from '../../base/errors.js';
 import type { Channel, ChannelContext } from '../channel-driver.js';
 import { type ChannelTimeouts, NatsChannel, type SubjectListener } from './nats-channel.js';
 import type { SharedHellos } from './nats-hellos.js';
@@ -12,7 +13,7 @@ export async function openByteChannel(
   link: NatsLink,
   timeouts: ChannelTimeouts,
   hellos: SharedHellos,
-  { id, subjects, receive, report, ended, permissions }: ChannelContext,
+  { id, subjects, receive, report, ended, permissions, needsEcho }: ChannelContext,
   signal: AbortSignal | undefined,
 ): Promise<Channel> {
   const published = new RecentSubjects();
@@ -27,6 +28,11 @@ export async function openByteChannel(
     kindOf: (subject) => (published.has(subject) ? subject.split('.', 2).join('.') : undefined),
   });
   await channel.open(signal);
+  // Both clients keep their options in this property, which their types omit.
+  if (needsEcho && Reflect.get(channel.linked?.connection ?? {}, 'options')?.noEcho) {
+    await channel.close();
+    throw new GraftError('INVALID_OPTION', `noEcho hides ${id} from the members on its NATS connection: leave it out`);
+  }
   if (helloListener !== undefined) hellos.add(channel, helloListener);
   return {
     get longestPayload() {

@@ -1,5 +1,6 @@
 /** Pools over a real nats-server, with the one permission that a service needs (rule P11, limits). */
 import { join } from 'node:path';
+import { connect as connectWithSuccessor } from '@nats-io/transport-node';
 import { connect } from 'nats';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
@@ -123,4 +124,21 @@ test('a pool whose connection is closed for good reports it, and closes: lead() 
   await connection.close();
   await ended;
   expect(codes).toEqual(['DRIVER_CLOSED']);
+});
+
+test('a voter refuses a connection with noEcho, on which a member beside it would get no responses', async () => {
+  const options = { servers: server.url, user: 'voters', pass: 'x', noEcho: true };
+  const connections = [await connect(options), await connectWithSuccessor(options)];
+  onTestFinished(async () => void (await Promise.all(connections.map((connection) => connection.close()))));
+  for (const source of [...connections, options, () => options]) {
+    const rpc = new NatsRpcDriver(source);
+    const starting = Voter.start({ id: 'v1', voters: ['v1'], directory: await scratchDirectory(), rpc });
+    await expect(starting.then((voter) => voter.close())).rejects.toMatchObject({
+      code: 'INVALID_OPTION',
+      message: expect.stringContaining('noEcho'),
+    });
+  }
+  const rpc = new NatsRpcDriver({ ...options, user: 'orders' });
+  await using member = await Pool.join({ name: 'orders', member: 'm1', rpc });
+  expect(member.member).toBe('m1');
 });

@@ -104,6 +104,10 @@ export class OwnConnection implements NatsConnectionLike {
     return this.#current?.connection.info;
   }
 
+  get options(): unknown {
+    return Reflect.get(this.#current?.connection ?? {}, 'options');
+  }
+
   getServer(): string {
     return this.#server;
   }
