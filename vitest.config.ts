@@ -39,6 +39,7 @@ const overRealServers = [
   'test/docs/examples.test.ts',
   'test/docs/pools.test.ts',
   'test/docs/readme.test.ts',
+  'test/docs/recipes/leader-work.test.ts',
   'test/docs/replica.test.ts',
   'test/docs/simulation.test.ts',
   'test/transport/grpc/**/*.test.ts',

@@ -1,5 +1,6 @@
 // One of three nodes that elect a leader among themselves over plain HTTP: `node node.mjs a`, in three terminals a, b, c.
 // The addresses may be given instead of the default: `node node.mjs a 7400,7401,7402`.
+import { once } from 'node:events';
 import { FileLog, Node } from 'graft-election';
 import { HttpRpcDriver } from 'graft-election/http';
 
@@ -21,6 +22,6 @@ process.on('SIGTERM', () => node.close());
 // Runs while, and only while, this node leads.
 await node.lead(async ({ term, signal }) => {
   console.log(`${id}: at work in term ${term}`);
-  await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
+  if (!signal.aborted) await once(signal, 'abort');
   console.log(`${id}: work has ended`);
 });

@@ -24,7 +24,14 @@ try {
     signal: stopping.signal,
     logger: console,
   });
-  await pool.lead('archive', async ({ signal }) => void (await once(signal, 'abort')));
+  await pool.lead(
+    'archive',
+    async ({ term, signal }) => {
+      console.log(`archives with token ${term}`);
+      if (!signal.aborted) await once(signal, 'abort'); // your work here
+    },
+    { retry: true }, // otherwise an error in the work would end the server too
+  );
 } catch (error) {
   if (!stopping.signal.aborted) throw error;
 }

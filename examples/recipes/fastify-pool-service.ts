@@ -17,8 +17,8 @@ async function main(): Promise<void> {
   stop = () => app.close();
   await app.listen({ port: Number(PORT), host: '::' }); // on a kernel without IPv6, '0.0.0.0'
 
-  const sendReports = polling(60_000, async () => {
-    app.log.info('reports are sent'); // your work here
+  const sendReports = polling(60_000, async ({ token }) => {
+    app.log.info(`reports are sent with token ${token}`); // your work here
   });
   await pool.lead('reports', sendReports, { retry: true });
 }

@@ -5,9 +5,11 @@
 import type { Work } from 'graft-election';
 import { AckPolicy, type JsMsg, type NatsConnection, nanos } from 'nats';
 
+type Handle = (order: JsMsg, how: { token: number; lost: AbortSignal }) => Promise<void>;
+
 /** Consumes the existing stream `orders`. */
-export function inOrder(connection: NatsConnection, handle: (order: JsMsg, lost: AbortSignal) => Promise<void>): Work {
-  return async ({ signal, lost = signal, isLeader }) => {
+export function inOrder(connection: NatsConnection, handle: Handle): Work {
+  return async ({ term, signal, lost = signal, isLeader }) => {
     const manager = await connection.jetstreamManager();
     await manager.consumers.add('orders', {
       durable_name: 'billing',
@@ -16,12 +18,18 @@ export function inOrder(connection: NatsConnection, handle: (order: JsMsg, lost:
       ack_wait: nanos(10_000), // redeliver after 10 s if the consumer died
     });
     const consumer = await connection.jetstream().consumers.get('orders', 'billing');
-    const orders = await consumer.consume({ max_messages: 1 });
-    signal.addEventListener('abort', () => orders.stop());
-    for await (const order of orders) {
-      if (!isLeader()) break;
-      await handle(order, lost);
-      await order.ackAck();
+    while (!signal.aborted) {
+      // No prefetch: an order left in a buffer would block the next leader until ack_wait.
+      const order = await consumer.next({ expires: 1_000 });
+      if (order === null) continue;
+      try {
+        if (!isLeader()) return order.nak();
+        await handle(order, { token: term, lost });
+        await order.ackAck();
+      } catch (error) {
+        order.nak();
+        throw error;
+      }
     }
   };
 }

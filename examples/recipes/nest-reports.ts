@@ -28,7 +28,7 @@ export class Reports implements OnModuleDestroy {
     });
     this.#node = node;
     void node?.lead(
-      polling(60_000, () => this.#send()),
+      polling(60_000, ({ token }) => this.#send(token)),
       { retry: true },
     );
   }
@@ -39,7 +39,7 @@ export class Reports implements OnModuleDestroy {
     await this.#node?.close();
   }
 
-  async #send(): Promise<void> {
-    // your work here
+  async #send(token: number): Promise<void> {
+    Logger.log(`reports are sent with token ${token}`); // your work here
   }
 }

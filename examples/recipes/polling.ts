@@ -1,11 +1,11 @@
-// The leader calls `poll` again and again.
+// The leader calls `poll` again and again. Send the fencing token with its writes, and cancel them when `lost` aborts.
 import { setTimeout } from 'node:timers/promises';
 import type { Work } from 'graft-election';
 
-export function polling(intervalMs: number, poll: (lost: AbortSignal) => Promise<void>): Work {
-  return async ({ signal, lost = signal }) => {
+export function polling(intervalMs: number, poll: (how: { token: number; lost: AbortSignal }) => Promise<void>): Work {
+  return async ({ term, signal, lost = signal }) => {
     while (!signal.aborted) {
-      await poll(lost); // a planned transfer waits for this
+      await poll({ token: term, lost }); // a planned transfer waits for this
       await setTimeout(intervalMs, undefined, { signal });
     }
   };
