@@ -27,7 +27,7 @@ spec:
   serviceName: reports
   # As many as VOTERS names. To add or remove a voter: docs/operations/membership.md.
   replicas: 3
-  # All at once when the set is created: a pod is ready once it knows a leader, and one pod alone has none.
+  # All at once when the set is created: a pod is ready once it has seen a leader, and one pod alone has none.
   podManagementPolicy: Parallel
   # Not RollingUpdate: with Parallel, it can delete a healthy pod while another one is down, and lose the quorum. After a
   # change, run `sh rollout.sh reports`. It evicts one pod at a time, within the PodDisruptionBudget.
@@ -99,7 +99,7 @@ spec:
           ports:
             - name: http
               containerPort: 8080
-          # A pod is ready once it knows a leader. If it had to be the leader, only one pod would ever be ready.
+          # A pod is ready once it has seen a leader, and stays ready while its work fails or NATS is down.
           readinessProbe:
             httpGet:
               path: /ready

@@ -23,12 +23,20 @@ const node = await Node.start({
 });
 metrics.watch(node);
 
+// Ready from the first leader on, so that a rollout waits until a restarted voter has reached the others. It stays
+// ready, because nobody leads while the work fails on every pod, or while NATS is down.
+let hasSeenLeader = node.leader !== undefined;
+node.on('leaderChange', ({ leader }) => {
+  hasSeenLeader ||= leader !== undefined;
+});
+
 // For Kubernetes and Prometheus.
 const server = createServer(async (request, response) => {
   if (request.url === '/metrics') {
     response.setHeader('content-type', registry.contentType).end(await registry.metrics());
   } else if (request.url === '/ready') {
-    response.writeHead(node.leader === undefined ? 503 : 200).end(`${node.leader ?? 'no leader is known'}\n`);
+    const isReady = hasSeenLeader && node.state !== 'CLOSED';
+    response.writeHead(isReady ? 200 : 503).end(`${node.leader ?? 'no leader is known'}\n`);
   } else if (request.url === '/alive') {
     response.writeHead(node.state === 'CLOSED' ? 503 : 200).end();
   } else {

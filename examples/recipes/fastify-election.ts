@@ -4,20 +4,28 @@ import { Node, type NodeOptions, type Work } from 'graft-election';
 
 declare module 'fastify' {
   interface FastifyInstance {
-    election: { readonly node: Node | undefined };
+    /**
+     * `hasSeenLeader` is for readiness, so that a rollout waits until a restarted voter has reached the others.
+     * It stays true, because nobody leads while the work fails on every node, or while NATS is down.
+     */
+    election: { readonly node: Node | undefined; readonly hasSeenLeader: boolean };
   }
 }
 
 /** Takes part in an election while the server listens, and runs `work` while this instance leads. */
 export const fastifyElection = fastifyPlugin<{ readonly node: NodeOptions; readonly work: Work }>(
   async (app, { node: options, work }) => {
-    const election: { node: Node | undefined } = { node: undefined };
+    const election: { node: Node | undefined; hasSeenLeader: boolean } = { node: undefined, hasSeenLeader: false };
     const closing = new AbortController();
     app.decorate('election', election);
     app.addHook('onListen', async () => {
       try {
         const node = await Node.start({ logger: app.log, ...options, signal: closing.signal });
         election.node = node;
+        election.hasSeenLeader = node.leader !== undefined;
+        node.on('leaderChange', ({ leader }) => {
+          election.hasSeenLeader ||= leader !== undefined;
+        });
         void node.lead(work, { retry: true });
       } catch (error) {
         if (closing.signal.aborted) return;

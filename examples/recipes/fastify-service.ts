@@ -18,14 +18,15 @@ app.register(fastifyElection, {
     rpc: new NatsRpcDriver({ servers }),
     log: LOG,
   },
-  work: polling(60_000, async () => {
-    app.log.info('reports are sent'); // your work here
+  work: polling(60_000, async ({ token }) => {
+    app.log.info(`reports are sent with token ${token}`); // your work here
   }),
 });
 app.get('/leader', async () => ({ leader: app.election.node?.leader ?? null }));
 // For the probes of Kubernetes.
-app.get('/ready', async (_request, reply) => reply.code(app.election.node?.leader === undefined ? 503 : 200).send());
-app.get('/alive', async (_request, reply) => reply.code(app.election.node?.state === 'CLOSED' ? 503 : 200).send());
+const isAlive = () => app.election.node?.state !== 'CLOSED';
+app.get('/ready', async (_request, reply) => reply.code(app.election.hasSeenLeader && isAlive() ? 200 : 503).send());
+app.get('/alive', async (_request, reply) => reply.code(isAlive() ? 200 : 503).send());
 
 process.on('SIGTERM', () => app.close());
 app.listen({ port: Number(PORT), host: '::' }); // on a kernel without IPv6, '0.0.0.0'

@@ -52,7 +52,7 @@ export async function checkRecipes(user, server) {
     });
   }
   await check('recipe key-locks: two programs take turns on graft kv, with rising tokens', () => checkLocks(user, env));
-  await check('recipe fastify-election: three services agree who leads, and end when they are told to', () =>
+  await check('recipe fastify-election: three services agree who leads, stay ready without a leader, and end', () =>
     checkService(user, 'out/fastify-service.js', env, '/ready'),
   );
   await check('recipe fastify-pool-service: of three copies one leads; when it is told to end, another one does', () =>
@@ -89,7 +89,7 @@ async function checkLocks(user, env) {
   });
 }
 
-/** Runs `program` as a, b and c, and asks each who leads. All answer at `health` then. */
+/** Runs `program` as a, b and c, and asks each who leads. All answer at `health` then, and a also when it is alone. */
 async function checkService(user, program, env, health = '/leader') {
   const ports = await freePorts(3);
   const services = ['a', 'b', 'c'].map((id, index) =>
@@ -102,6 +102,9 @@ async function checkService(user, program, env, health = '/leader') {
       return leaders[0] !== null && new Set(leaders).size === 1;
     });
     for (const port of ports) expectEqual((await fetch(`http://127.0.0.1:${port}${health}`)).status, 200);
+    for (const service of services.slice(1)) await service.end('SIGTERM');
+    await until(services, async () => (await ask(ports[0])) === null);
+    expectEqual((await fetch(`http://127.0.0.1:${ports[0]}${health}`)).status, 200);
   });
   // A node that was closed has released its log. One that was killed has not.
   const locks = readdirSync(user.folder).filter((name) => name.endsWith('.lock'));
