@@ -82,3 +82,26 @@ test('the script ends although no node leads because its work has failed, and wa
   await server.kill();
   await expect(checkOnce(command, server)).rejects.toMatchObject({ code: 9 });
 });
+
+test('the script waits for a node that responds to it, but does not follow the leader', async () => {
+  await using server = await NatsServer.start();
+  await using command = await InstalledCommand.create();
+  let isCutOff = true;
+  const cluster = { name: 'reports', voters: ['a', 'b', 'c'] };
+  const nodes = await Promise.all(
+    cluster.voters.map(async (id) => {
+      const rpc = new NatsRpcDriver({ servers: server.url });
+      const init = rpc.init.bind(rpc);
+      rpc.init = (context, ...rest) =>
+        init({ ...context, receive: (...args) => (id === 'c' && isCutOff) || context.receive(...args) }, ...rest);
+      const node = await Node.start({ id, cluster, rpc, log: new MemoryLog(), handler: { asyncError() {} } });
+      onTestFinished(() => node.close());
+      return node;
+    }),
+  );
+  await nodes[0].untilLeader();
+  await expect(checkOnce(command, server)).rejects.toMatchObject({ code: 9 });
+
+  isCutOff = false;
+  await vi.waitFor(() => checkOnce(command, server), LIMIT);
+});
