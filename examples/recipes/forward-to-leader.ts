@@ -1,13 +1,21 @@
 // Any instance accepts an HTTP request, and the leader handles it. Requests wait through a failover.
 //
 //   const pool = await Pool.join({ name: 'orders', postgres, metadata: { address: 'http://10.0.0.7:8080' } });
-//   createServer(forwardToLeader(ofPool(pool, 'writer'), placeOrder)).listen(8080);
+//   const server = createServer(forwardToLeader(ofPool(pool, 'writer'), placeOrder)).listen(8080);
+//   process.once('SIGTERM', async () => {
+//     await pool.drain(); // or node.stepDown(): a leader that no longer listens would stall the others' requests
+//     await sleep(1_000); // until the others know the successor, since a connection that is reset gives a 500
+//     await drain(server); // from ../kubernetes/replica-server.mjs; open requests still need the pool
+//     await pool.close();
+//   });
 //   await pool.lead('writer', () => {});
 //
 // The client gets the handler's reply, or else 503 if no handler has seen the request, and 500 if one may have.
+// Each forwarded request opens a connection, so it is several times slower than one that reaches the leader directly.
 //
-// A handover does not wait for handlers, so fence their writes with the token. The request's headers, including its
-// credentials, go to the leader's address in plain HTTP, and everybody with access to a pool can forge that address.
+// A handover does not wait for handlers, so fence their writes with the token. Handlers run concurrently with the same
+// token, so use a transaction for a write that depends on a read. The request's headers, including its credentials, go
+// to the leader's address in plain HTTP, and everybody with access to a pool can forge that address.
 import { once } from 'node:events';
 import * as http from 'node:http';
 import { buffer } from 'node:stream/consumers';
@@ -21,6 +29,7 @@ const RETRY_DELAY_MS = 100;
 const FORWARDED = 'x-forwarded-to-leader';
 /** Marks the refusal of a forwarded request, which its status alone would not tell from a handler's reply. */
 const NOT_LEADER = 'x-not-leader';
+const CLOSED: readonly unknown[] = ['POOL_CLOSED', 'NODE_CLOSED'];
 const HOP_BY_HOP = ['connection', 'expect', 'keep-alive', 'te', 'trailer', 'transfer-encoding', 'upgrade'];
 
 export interface Election {
@@ -57,9 +66,9 @@ export type Handle = (request: http.IncomingMessage, how: { body: Buffer; token:
 export interface ForwardOptions {
   /** Whether `handle` may run twice for one request. Otherwise a request that may have arrived is never sent again. */
   readonly idempotent?: boolean;
-  /** How long to keep trying. It should cover a failover and one attempt. */
+  /** How long to keep trying. It should cover a failover and one attempt. Default 15 s. */
   readonly timeoutMs?: number;
-  /** How long to wait for one leader. It must be longer than `handle` takes. */
+  /** How long to wait for one leader. It must be longer than `handle` takes. Default 5 s. */
   readonly attemptTimeoutMs?: number;
 }
 
@@ -90,6 +99,7 @@ export function forwardToLeader(
         }
       } catch (error) {
         if (!signal.aborted) problem = error;
+        if (CLOSED.includes((error as { code?: unknown }).code)) break;
       }
       await sleep(RETRY_DELAY_MS * (1 + Math.random()));
     }
@@ -118,6 +128,7 @@ export function forwardToLeader(
 
 /** The body is kept for the retries. Returns `undefined` if it is too large. */
 async function readBody(request: http.IncomingMessage): Promise<Buffer | undefined> {
+  if (request.readableEnded) throw new Error('the body was already read: mount forwardToLeader before any body parser');
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of request) {
@@ -129,7 +140,8 @@ async function readBody(request: http.IncomingMessage): Promise<Buffer | undefin
 
 async function send(
   address: string,
-  { method, url: path, headers }: http.IncomingMessage,
+  // A router of Express removes its prefix from `url`.
+  { method, url, originalUrl: path = url, headers }: http.IncomingMessage & { originalUrl?: string | undefined },
   { body, signal, timeoutMs }: { body: Buffer; signal: AbortSignal; timeoutMs: number },
 ): Promise<Reply | { mayBeHandled: boolean; problem: unknown }> {
   const forwarded = http.request(address, {

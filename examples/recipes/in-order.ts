@@ -1,7 +1,7 @@
 // A queue with one consumer. Every instance can publish, and the leader consumes the messages one at a time, in order.
 //
-// If the leader dies between `handle` and `ackAck()`, the message is redelivered. Make `handle` idempotent, for example
-// by recording `order.seq`.
+// If the leader dies or loses NATS before `ackAck()`, the message is redelivered after `ack_wait`. Make `handle`
+// idempotent, for example by recording `order.seq`.
 import type { Work } from 'graft-election';
 import { AckPolicy, type JsMsg, type NatsConnection, nanos } from 'nats';
 

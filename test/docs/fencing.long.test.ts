@@ -32,10 +32,10 @@ beforeEach(async () => {
 });
 
 /** Runs the listing up to its write. The result makes that write, which adds 10, and tells whether it was accepted. */
-async function beginDeposit(token: number): Promise<() => Promise<boolean>> {
+async function beginDeposit(token: number, on = db): Promise<() => Promise<boolean>> {
   let balance: number;
-  for (const step of steps) balance = (await db.query(step, step.includes('$1') ? [token] : [])).rows[0]?.balance;
-  return async () => (await db.query(write, [token, balance + 10])).rowCount === 1;
+  for (const step of steps) balance = (await on.query(step, step.includes('$1') ? [token] : [])).rows[0]?.balance;
+  return async () => (await on.query(write, [token, balance + 10])).rowCount === 1;
 }
 
 const balance = async () => Number(await server.sql('SELECT balance FROM ledger'));
@@ -55,4 +55,16 @@ test('a deposed leader that begins late cannot lower the token', async () => {
   const current = await beginDeposit(NEW);
   const late = await beginDeposit(OLD);
   expect([await late(), await current(), await balance()]).toEqual([false, true, 110]);
+});
+
+test("in transactions, a leader's concurrent deposits all count", async () => {
+  const deposit = async () => {
+    const client = await db.connect();
+    await client.query('BEGIN');
+    await (await beginDeposit(NEW, client))();
+    await client.query('COMMIT');
+    client.release();
+  };
+  await Promise.all(Array.from({ length: 20 }, deposit));
+  expect(await balance()).toBe(300);
 });

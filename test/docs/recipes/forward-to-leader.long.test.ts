@@ -19,6 +19,7 @@ beforeAll(async () => {
   project = await UserProject.create();
   await project.program('forward', (await readPage('examples/recipes/forward-to-leader.ts')).text);
   await copyFile(new URL('forwarding-service.mjs', import.meta.url), join(project.folder, 'service.mjs'));
+  await copyFile('examples/kubernetes/replica-server.mjs', join(project.folder, 'replica-server.mjs'));
 });
 
 afterAll(async () => {
@@ -79,6 +80,34 @@ describe.each(['pool', 'node'])('with a %s', (kind) => {
     const handlers = [];
     for (const path of ['/busy', '/throws', '/large', '/twice']) handlers.push(await handlersOf(path));
     expect(handlers).toEqual([[leader.id], [leader.id], [], []]);
+  });
+
+  test('in Express, the path of a router is kept, and a body that a parser has taken is an error', async () => {
+    const { leader, follower, handlersOf } = await startInstances(kind);
+    expect(await (await follower.post('/api/orders', { body: 'tea' })).text()).toContain('"body":"tea"');
+    const json = { body: '{"tea":1}', headers: { 'content-type': 'application/json' } };
+    for (const { post } of [leader, follower]) expect((await post('/parsed', json)).status).toBe(500);
+    await follower.service.prints(/before any body parser/);
+    expect(await handlersOf('/parsed')).toEqual([]);
+  });
+
+  test("with the header's shutdown, the leader exits and no forwarded request fails", async () => {
+    const { leader, follower, token } = await startInstances(kind);
+    const keepPosting = async () => {
+      for (let latest = token; latest === token; ) {
+        const response = await follower.post('/order');
+        expect(response.status).toBe(201);
+        latest = (await response.json()).token;
+      }
+    };
+    const [status] = await Promise.all([leader.service.end('SIGTERM'), keepPosting(), keepPosting()]);
+    expect(status).toBe(0);
+  });
+
+  test('an instance whose election is closed gives 503 without retries', async () => {
+    const { follower } = await startInstances(kind);
+    await follower.post('/close');
+    expect((await follower.post('/late', { signal: AbortSignal.timeout(10_000) })).status).toBe(503);
   });
 
   test('each request during a handover is handled exactly once', async () => {
