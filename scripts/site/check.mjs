@@ -52,6 +52,8 @@ export async function checkInBrowser(output) {
       assert.ok(first.endsWith(path), `the search for ${words} finds ${first} before ${path}`);
     }
 
+    await checkSearchDialog(page, `${home}docs/operations/backups.html`, type);
+
     await page.goto(home);
     for (const width of DESKTOP_WIDTHS) {
       await page.setViewportSize({ width, height: 800 });
@@ -77,6 +79,25 @@ export async function checkInBrowser(output) {
   } finally {
     await browser.close();
     server.close();
+  }
+}
+
+/** In both themes, the labels of results can be read, and a link into the current page closes the dialog. */
+async function checkSearchDialog(page, url, type) {
+  const lightness = (colour) => Math.max(...colour.match(/\d+/g).slice(0, 3));
+  for (const colorScheme of ['dark', 'light']) {
+    await page.emulateMedia({ colorScheme });
+    await page.goto(url);
+    await type('backup');
+    const label = page.locator('.pagefind-ui__result-tag').first();
+    const colours = await label.evaluate((tag) => [getComputedStyle(tag).color, getComputedStyle(tag).backgroundColor]);
+    const [text, ground] = colours.map(lightness);
+    assert.ok(Math.abs(text - ground) > 128, `"Covers:" is ${colours.join(' on ')} in the ${colorScheme} theme`);
+    await page.locator('dialog a[href*="backups.html#"]').first().click();
+    await page.locator('#tsd-search').waitFor({ state: 'hidden' });
+    // TypeDoc covers the page, and stops it from scrolling, while the dialog is open.
+    await page.locator('.col-content h1').click();
+    assert.notEqual(await page.evaluate(() => getComputedStyle(document.body).overflow), 'hidden');
   }
 }
 

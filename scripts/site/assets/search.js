@@ -1,7 +1,12 @@
 // Puts Pagefind into TypeDoc's search dialog, which keeps its button and its shortcuts (/ and Ctrl-K).
 window.addEventListener('DOMContentLoaded', () => {
   const element = document.createElement('div');
-  document.getElementById('tsd-search').replaceChildren(element);
+  const dialog = document.getElementById('tsd-search');
+  dialog.replaceChildren(element);
+  // A link into the current page loads nothing, so the dialog would stay. On `cancel`, TypeDoc also removes its overlay.
+  element.addEventListener('click', ({ target, ctrlKey, metaKey }) => {
+    if (target.closest('a') && !ctrlKey && !metaKey) dialog.dispatchEvent(new Event('cancel'));
+  });
   document.getElementById('tsd-search-trigger').append('Search');
   if (location.protocol === 'file:') {
     element.textContent = 'The search needs a web server. Run: npm run docs -- --serve';
