@@ -122,7 +122,7 @@ async function dispatch(options: ProgramOptions, exiting: AbortController): Prom
   const isHelp = ['--help', '-h', 'help'].includes(first);
   const { name, command, args } = await findCommand(isHelp ? options.args.slice(1) : options.args);
   if (isHelp) {
-    out.write(`${command === undefined ? await help() : commandHelp(name, command)}\n`);
+    out.write(`${command === undefined ? await help() : helpOf(name, command)}\n`);
     return EXIT.done;
   }
   if (command === undefined) {
@@ -149,7 +149,7 @@ async function execute(
     // Before parsing, so that `graft run --pool --help` works although `--pool` has no value.
     const [beforeWords] = split(args, KV_COMMANDS.has(name));
     if (beforeWords.includes('--help') || beforeWords.includes('-h')) {
-      out.write(`${commandHelp(name, command)}\n`);
+      out.write(`${helpOf(name, command)}\n`);
       // In `graft kv put KEY "$VALUE"`, exit code 0 would pass for a write.
       if (name === 'kv put' && args.length > 1)
         error.write('graft: nothing was stored. Put -- before a value that begins with a dash\n');
@@ -192,6 +192,11 @@ function end(exiting: AbortController): void {
 function split(args: readonly string[], takesProgram: boolean): readonly [readonly string[], readonly string[]] {
   const at = takesProgram ? args.indexOf('--') : -1;
   return at < 0 ? [args, []] : [args.slice(0, at), args.slice(at + 1)];
+}
+
+function helpOf(name: string, command: Command): string {
+  const hasPoolForm = COMMANDS.has(name) && POOL_COMMANDS.has(name) && !command.usage.includes('--pool');
+  return commandHelp(name, command) + (hasPoolForm ? `\n\nFor a pool, see graft ${name} --pool --help.` : '');
 }
 
 async function help(): Promise<string> {

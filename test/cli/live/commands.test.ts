@@ -80,6 +80,16 @@ describe('graft', () => {
     }
   });
 
+  test.each(['run', 'status', 'watch', 'dashboard', 'step-down', 'trigger', 'demo'])(
+    'the help of graft %s leads to that of its form for pools',
+    async (command) => {
+      const pointer = `graft ${command} --pool --help`;
+      expect((await graftHere([command, '--help'])).stdout).toContain(pointer);
+      expect((await graftHere(['help', command])).stdout).toContain(pointer);
+      expect((await graftHere([command, '--pool', '--help'])).stdout).not.toContain(pointer);
+    },
+  );
+
   test.each([['snapshot'], ['snapshot save']])('the examples of %s give each backup a new name', async (command) => {
     const { stdout } = await graftHere([...command.split(' '), '--help']);
     const examples = stdout.split('Examples:')[1].match(/graft snapshot save .*/g);
