@@ -184,7 +184,7 @@ async function startDashboard(deployment, flags) {
     ready: '/',
   }));
   deployment.repeat('a page', 100, async () => {
-    const { ok, status, body } = await fetch(`${urlOf(dashboard.port)}/events`);
+    const { ok, status, body } = await fetch(`${urlOf(dashboard.port)}/snapshot`);
     await sleep(1_000);
     await body.cancel();
     if (!ok) throw new Error(`status ${status}`);

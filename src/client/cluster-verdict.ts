@@ -11,7 +11,7 @@ const KEEP_LEADERS: readonly string[] = ['notCounting', 'retiring', 'groupsCatch
 export function clusterVerdict(status: ClusterStatus): HealthVerdict & { readonly headline: string } {
   const { cluster, silentLeader, leader = silentLeader, nodes, voters, missing, missingCount } = status;
   if (nodes.length === 0) {
-    const text = `no node of cluster ${cluster} answers: start the nodes, or check the cluster's name`;
+    const text = `no node of cluster ${cluster} answers: check that the nodes are running and reachable, and the cluster's name`;
     return { ...verdictFrom([outage('noAnswer', '', text)]), headline: 'Nobody answers' };
   }
   const findings: Finding[] = [...findingsAmong(nodes, voters)];

@@ -22,6 +22,8 @@ const TIMER_OWNERS = [
   'src/thread/user/main-thread-side.ts',
   'src/cli/run/guard/watchdog.ts',
   'src/kv/client/kv-clock.ts',
+  // It runs in a browser, which is not served src/runtime.
+  'src/cli/dashboard/page/connection.ts',
 ];
 
 /** What src may import that is not its own and not Node's: the two dependencies of package.json. */

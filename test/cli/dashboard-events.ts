@@ -1,10 +1,10 @@
-/** Resolves when the page of a dashboard at `url` has received a text that matches. */
+/** Resolves when the page of a dashboard at `url` has received a snapshot that matches. */
 export async function untilShown(url: string, pattern: Pick<RegExp, 'test'>): Promise<void> {
-  const { body } = await fetch(`${url}events`);
-  let told = '';
-  for await (const chunk of body ?? []) {
-    told += Buffer.from(chunk).toString('utf8');
-    if (pattern.test(told)) return;
+  for (let after = ''; ; ) {
+    const response = await fetch(`${url}snapshot?after=${after}`);
+    if (response.status === 204) continue;
+    const text = await response.text();
+    if (pattern.test(text)) return;
+    after = JSON.parse(text).id;
   }
-  throw new Error(`the dashboard has ended with:\n${told}`);
 }

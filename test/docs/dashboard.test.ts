@@ -2,7 +2,6 @@
 import { tmpdir } from 'node:os';
 import { expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { MAX_LISTENERS } from '../../src/cli/dashboard/open-pages.js';
 import { graft } from '../cli/graft-process.js';
 import { AskedCluster, VOTERS } from '../client/inquirers.js';
 import { codeBlocks } from './code-blocks.js';
@@ -15,11 +14,10 @@ const blocks = codeBlocks(path, text);
 const marked = (mark: string) => blocks.find((block) => block.mark === mark)?.code ?? '';
 const ADDRESS = 'http://127.0.0.1:7480/';
 
-test('the address and the limit on open pages are those of the program', async () => {
+test('the address is that of the program', async () => {
   const { stdout } = await graft(['dashboard', '--help']);
   expect(stdout).toContain(new URL(ADDRESS).host);
   expect(text).toContain(ADDRESS);
-  expect((await readPage('docs/internals/status.md')).text).toContain(`${MAX_LISTENERS} pages at a time`);
 });
 
 test('its example serves the page and every file that it names, and ends with code 0', async () => {

@@ -1,12 +1,13 @@
-// `graft dashboard` polls a source and pushes a snapshot to every open page:
+// `graft dashboard` polls a source and offers a snapshot to every open page:
 //
 //   ClusterSource, PoolSource   poll, and keep the history in an Observation or a PoolObservation
-//   DashboardServer             serves the assets and the event stream; RequestGuard rejects other sites
+//   DashboardServer             serves the assets and the snapshots; RequestGuard rejects other sites
 //   page/                       runs in the browser, and renders the snapshots of page-protocol.ts
 
 import { GraftError } from '../../base/errors.js';
 import type { ClusterClient } from '../../client/index.js';
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
+import { parseGivenElection } from '../../pool/core/shard-names.js';
 import { pause } from '../../runtime/timeouts.js';
 import { isLoopback } from '../../transport/peers/addresses.js';
 import type { Command, CommandCall } from '../command.js';
@@ -92,7 +93,8 @@ export const poolDashboardCommand: Command = {
     const page = readPageFlags(call.flags);
     await using query = await PoolQuery.open(call);
     const source = new PoolSource(query, await query.overview(call.signal));
-    return await serve(source, { ...page, kind: 'pool', name: query.pool, limitMs: query.limitMs }, call);
+    const findLeader = (election: string) => source.findLeader(election);
+    return await serve(source, { ...page, kind: 'pool', name: query.pool, limitMs: query.limitMs, findLeader }, call);
   },
 };
 
@@ -110,6 +112,7 @@ interface PageOptions extends ReturnType<typeof readPageFlags> {
   /** The timeout of one poll. */
   readonly limitMs: number;
   readonly stepDownClient?: ClusterClient | undefined;
+  readonly findLeader?: (election: string) => Promise<string>;
 }
 
 interface DashboardSource {
@@ -124,7 +127,7 @@ interface DashboardSource {
  * that a wrong command line fails at once instead of showing an empty page.
  */
 async function serve(source: DashboardSource, page: PageOptions, { terminal, signal }: CommandCall): Promise<number> {
-  const { kind, name, listen, names, intervalMs, limitMs, stepDownClient } = page;
+  const { kind, name, listen, names, intervalMs, limitMs, stepDownClient, findLeader } = page;
   const assets = await readAssets(kind);
   const patienceMs = STALE_AFTER_MS + intervalMs + limitMs;
   await using server = await DashboardServer.start({
@@ -134,6 +137,7 @@ async function serve(source: DashboardSource, page: PageOptions, { terminal, sig
     assets,
     patienceMs,
     stepDownClient,
+    findLeader,
   });
   if (!isLoopback(listen.host)) {
     const also = stepDownClient === undefined ? '' : ' and can make the leader hand over';
@@ -185,20 +189,46 @@ class ClusterSource implements DashboardSource {
   }
 }
 
+/**
+ * The minimum interval between polls, per election of the pool. A voter's report takes time for each of them, and it drops
+ * the queries that exceed its time budget, so polling faster would show healthy voters as down.
+ */
+const MIN_INTERVAL_PER_ELECTION_MS = 0.1;
+const MAX_POOL_INTERVAL_MS = 60_000;
+
 class PoolSource implements DashboardSource {
   readonly #query: PoolQuery;
   readonly #observation: PoolObservation;
+  #overview: PoolOverview;
+  #answeredMs = performance.now();
 
   constructor(query: PoolQuery, first: PoolOverview) {
     this.#query = query;
+    this.#overview = first;
     this.#observation = new PoolObservation(first, Date.now());
   }
 
   async poll(signal: AbortSignal): Promise<void> {
-    this.#observation.take(await this.#query.overview(signal), Date.now());
+    const intervalMs = Math.min(MAX_POOL_INTERVAL_MS, MIN_INTERVAL_PER_ELECTION_MS * this.#overview.electionCount);
+    if (performance.now() - this.#answeredMs < intervalMs) return;
+    this.#overview = await this.#query.overview(signal);
+    this.#answeredMs = performance.now();
+    this.#observation.take(this.#overview, Date.now());
+  }
+
+  /** Voters list only some of the shards of a large pool, so they are asked. Without voters, the overview has all. */
+  async findLeader(name: string): Promise<string> {
+    const election = parseGivenElection(name, 'the shard');
+    const listed = this.#overview.elections.find((each) => each.election === election);
+    const found =
+      this.#overview.servers === undefined
+        ? await this.#query.lookUp(election)
+        : listed?.leader && { member: listed.leader, term: listed.term };
+    return found ? `${name} was led by ${found.member}, term ${found.term}` : `${name} had no known leader`;
   }
 
   recordOutage(reason: string): void {
+    this.#overview = { ...this.#overview, elections: [] };
     this.#observation.recordOutage(reason, Date.now());
   }
 

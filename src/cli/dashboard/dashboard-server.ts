@@ -1,18 +1,20 @@
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { GraftError } from '../../base/errors.js';
-import type { ClusterClient } from '../../client/index.js';
-import { decodeQuestion, MAX_QUESTION_BYTES } from '../../transport/control/protocol.js';
+import { parseJsonObject } from '../../base/json.js';
+import { isNodeId } from '../../base/names.js';
+import { ClusterClient } from '../../client/index.js';
+import { MAX_QUESTION_BYTES } from '../../transport/control/protocol.js';
 import { HttpListener, type ListenAddress } from '../../transport/http/listener.js';
 import { answerJson, readBody } from '../../transport/http/server.js';
 import { VERSION } from '../../version.js';
 import type { Asset } from './assets.js';
-import { MAX_LISTENERS, OpenPages } from './open-pages.js';
+import { OpenPages } from './open-pages.js';
 import type { PoolSnapshot, Snapshot } from './page-protocol.js';
 import { type GuardRefusal, RequestGuard } from './request-guard.js';
 
-/** Each open page has one connection for events, and one for files. */
-const MAX_CONNECTIONS = 2 * MAX_LISTENERS;
+/** Each open page needs one at a time. */
+const MAX_CONNECTIONS = 64;
 
 interface DashboardServerOptions {
   readonly listen: ListenAddress;
@@ -25,9 +27,11 @@ interface DashboardServerOptions {
   readonly patienceMs: number;
   /** The client for step-down requests. Without it, the page is read-only. */
   readonly stepDownClient: ClusterClient | undefined;
+  /** Describes the leader of a pool's election or shard. */
+  readonly findLeader?: ((election: string) => Promise<string>) | undefined;
 }
 
-/** Serves the page, streams snapshots to it, and handles its step-down requests. */
+/** Serves the page and its snapshots, and handles its requests. */
 export class DashboardServer implements AsyncDisposable {
   readonly #listener: HttpListener;
   readonly #assets: ReadonlyMap<string, Asset>;
@@ -35,10 +39,12 @@ export class DashboardServer implements AsyncDisposable {
   readonly #pages: OpenPages;
   readonly #token = randomBytes(24).toString('base64url');
   readonly #stepDown: StepDownRoute | undefined;
+  readonly #findLeader: DashboardServerOptions['findLeader'];
   readonly #closing = new AbortController();
 
-  private constructor({ assets, names, cluster, patienceMs, stepDownClient }: DashboardServerOptions) {
+  private constructor({ assets, names, cluster, patienceMs, stepDownClient, findLeader }: DashboardServerOptions) {
     this.#assets = assets;
+    this.#findLeader = findLeader;
     this.#guard = new RequestGuard(names);
     const stepDownToken = stepDownClient === undefined ? null : this.#token;
     this.#pages = new OpenPages({ cluster, version: VERSION, patienceMs, stepDownToken });
@@ -66,7 +72,6 @@ export class DashboardServer implements AsyncDisposable {
   /** Closes all connections, and resolves when the last one has ended. */
   async close(): Promise<void> {
     this.#closing.abort();
-    this.#pages.close();
     await this.#listener.close();
   }
 
@@ -76,13 +81,17 @@ export class DashboardServer implements AsyncDisposable {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     for (const [name, value] of Object.entries(PAGE_HEADERS)) response.setHeader(name, value);
-    const [path = ''] = (request.url ?? '').split('?');
+    const [path = '', search] = (request.url ?? '').split('?');
+    const query = new URLSearchParams(search);
     const isCommand = path === '/step-down';
     const refused = this.#guard.refusalToRead(request) ?? checkMethod(request, isCommand ? ['POST'] : ['GET', 'HEAD']);
     if (refused !== undefined) refuse(response, refused);
     else if (isCommand) await this.#answerStepDown(request, response);
-    else if (path === '/events') this.#answerEvents(request, response);
-    else this.#answerAsset(this.#assets.get(path), request, response);
+    else if (path === '/snapshot') await this.#pages.answer(response, query.get('after'));
+    else if (path === '/leader' && this.#findLeader !== undefined) {
+      const finding = this.#findLeader(query.get('election') ?? '').then((message) => ({ message }));
+      await answerOutcome(response, finding);
+    } else this.#answerAsset(this.#assets.get(path), request, response);
   }
 
   #answerAsset(asset: Asset | undefined, request: IncomingMessage, response: ServerResponse): void {
@@ -92,17 +101,6 @@ export class DashboardServer implements AsyncDisposable {
     }
     response.writeHead(200, { 'content-type': asset.type, 'content-length': asset.body.length });
     response.end(request.method === 'HEAD' ? undefined : asset.body);
-  }
-
-  #answerEvents(request: IncomingMessage, response: ServerResponse): void {
-    if (request.method === 'HEAD') {
-      response.writeHead(200, { 'content-type': 'text/event-stream' }).end();
-    } else if (this.#pages.isFull) {
-      const message = `${MAX_LISTENERS} pages are open already: close one`;
-      refuse(response, { status: 503, message, headers: { 'retry-after': '10' } });
-    } else {
-      this.#pages.join(response);
-    }
   }
 
   async #answerStepDown(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -130,9 +128,18 @@ function refuse(response: ServerResponse, { status, message, headers }: GuardRef
   answerJson(response, { error: 'refused', message }, status);
 }
 
+async function answerOutcome(response: ServerResponse, outcome: Promise<object>): Promise<void> {
+  try {
+    answerJson(response, await outcome);
+  } catch (error) {
+    if (!(error instanceof GraftError)) throw error;
+    answerJson(response, { error: error.code, message: error.message }, 409);
+  }
+}
+
 const BODY_LIMITS = { maxBytes: MAX_QUESTION_BYTES, timeoutMs: 5_000 };
 
-/** Handles an authorized step-down request. Its body has the same format as the request that a node receives. */
+/** Handles an authorized step-down request. */
 class StepDownRoute {
   readonly #client: ClusterClient;
   readonly #signal: AbortSignal;
@@ -146,30 +153,20 @@ class StepDownRoute {
 
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const body = await readBody(request, BODY_LIMITS);
-    const parsed =
-      'bytes' in body
-        ? decodeQuestion(body.bytes)
-        : { error: body.rejection, message: 'the body was not received completely' };
-    if ('error' in parsed) {
-      response.shouldKeepAlive = false;
-      answerJson(response, parsed, 400);
+    const { leader, term, to } = ('bytes' in body && parseJsonObject(body.bytes)) || {};
+    if (!isNodeId(leader) || typeof term !== 'number' || !(to === undefined || isNodeId(to))) {
+      refuse(response, { status: 400, message: 'the request must name the leader and its term: reload the page' });
       return;
     }
     if (this.#isInProgress) {
-      // A second one would make the new leader hand over too.
       answerJson(response, { error: 'busy', message: 'a step-down is already in progress' }, 409);
       return;
     }
     this.#isInProgress = true;
-    try {
-      const { from, to, term } = await this.#client.stepDown({ ...parsed, signal: this.#signal });
-      answerJson(response, { from, to: to ?? null, term });
-    } catch (error) {
-      if (!(error instanceof GraftError)) throw error;
-      answerJson(response, { error: error.code, message: error.message }, 409);
-    } finally {
+    const result = ClusterClient.stepDownConfirmed(this.#client, { leader, term, to, signal: this.#signal });
+    await answerOutcome(response, result).finally(() => {
       this.#isInProgress = false;
-    }
+    });
   }
 }
 

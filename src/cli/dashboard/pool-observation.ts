@@ -6,9 +6,11 @@ import { lastFailureText, problemText, shownProblemsOf, spreadText } from '../te
 import { scheduleViewOf } from '../text/schedule-text.js';
 import { elapsed } from '../text/time-text.js';
 import { SHOWN_AS } from '../text/verdict-text.js';
-import type { PastChange, PoolRow, PoolSnapshot, SpreadView } from './page-protocol.js';
+import type { PastChange, PoolRow, PoolSnapshot, SpreadView, StateView } from './page-protocol.js';
 
 const MAX_CHANGES = 100;
+/** A larger group has too many shards to read. */
+const MAX_NAMED_SHARDS = 100;
 const KINDS = { good: 'state', warn: 'trouble', bad: 'silent', unseen: 'obstacle' } as const;
 
 /** The latest overview of a pool, and the changes that led to it. */
@@ -16,7 +18,7 @@ export class PoolObservation {
   readonly #sinceMs: number;
   #overview: PoolOverview;
   #seenMs: number;
-  #moves: ReadonlyMap<string, ShardMoves> = new Map();
+  #moves: ReadonlyMap<string, ShardMoves>;
   #changes: readonly PastChange[] = [];
   /** Why the pool is unreachable, while it is. */
   #obstacle: string | undefined;
@@ -25,27 +27,29 @@ export class PoolObservation {
     this.#sinceMs = atMs;
     this.#seenMs = atMs;
     this.#overview = first;
+    this.#moves = new Map(first.spreads.map((spread) => [spread.group, new ShardMoves(spread)]));
     this.take(first, atMs);
   }
 
   get snapshot(): PoolSnapshot {
     const overview = this.#overview;
-    const spreads = [...this.#moves.values()].map((moves) => moves.view(this.#seenMs));
+    const spreads = [...this.#moves.values()].map((moves) => moves.view(this.#seenMs, overview));
     const isSeen = this.#obstacle === undefined;
     const handingOver = spreads.filter(({ state }) => state.tone !== 'bad').map(({ group }) => group);
     const verdict = poolVerdict(overview, handingOver);
     const headline = { tone: SHOWN_AS[verdict.severity].tone, text: verdict.headline };
+    const keepers = backendRows(overview);
     return {
       sinceMs: this.#sinceMs,
       headline: isSeen ? headline : { tone: 'unseen', text: 'Unreachable' },
-      counts: isSeen ? poolCounts(overview) : '',
+      counts: poolCounts(overview, isSeen),
       troubles: isSeen ? verdictMessages(verdict) : [`Unreachable, so this is the last known state: ${this.#obstacle}`],
       spreads,
       schedules: (overview.schedules ?? []).map(scheduleViewOf),
       omittedSchedules: overview.omittedSchedules ?? 0,
       problems: problemRows(overview),
       hasVoters: overview.servers === undefined,
-      keepers: backendRows(overview),
+      keepers: isSeen ? keepers : keepers.map(({ name }) => ({ name, ...SILENT })),
       elections: electionRows(overview),
       changes: this.#changes,
     };
@@ -60,13 +64,7 @@ export class PoolObservation {
     for (const rowsOf of [backendRows, electionRows])
       this.#note(changesIn(rowsOf(this.#overview), rowsOf(overview), atMs));
     this.#note(changesIn(alarmRows(this.#overview), alarmRows(overview), atMs));
-    const all = new Map<string, ShardMoves>();
-    for (const spread of overview.spreads) {
-      const moves = this.#moves.get(spread.group) ?? new ShardMoves(spread);
-      this.#note(moves.take(spread, atMs));
-      all.set(spread.group, moves);
-    }
-    this.#moves = all;
+    this.#takeSpreads(overview.spreads, atMs);
     this.#overview = overview;
     this.#seenMs = atMs;
     this.#obstacle = undefined;
@@ -75,6 +73,20 @@ export class PoolObservation {
   recordOutage(obstacle: string, atMs: number): void {
     if (this.#obstacle === undefined) this.#note([{ atMs, kind: 'obstacle', text: 'unreachable' }]);
     this.#obstacle = obstacle;
+  }
+
+  /** A group is reported only while it has members, so one that appears or vanishes has gained or lost them all. */
+  #takeSpreads(spreads: readonly SpreadOverview[], atMs: number): void {
+    const all = new Map<string, ShardMoves>();
+    for (const spread of spreads) {
+      const moves = this.#moves.get(spread.group) ?? new ShardMoves(withoutHolders(spread));
+      this.#note(moves.take(spread, atMs));
+      all.set(spread.group, moves);
+    }
+    for (const spread of this.#overview.spreads.filter(({ group }) => !all.has(group))) {
+      this.#note(this.#moves.get(spread.group)?.take(withoutHolders(spread), atMs) ?? []);
+    }
+    this.#moves = all;
   }
 
   #note(changes: readonly PastChange[]): void {
@@ -98,15 +110,16 @@ const NOT_VOTING: Readonly<Record<PoolOverview['voters'][number]['membership'], 
 };
 
 /** Returns the line below the headline. */
-function poolCounts(overview: PoolOverview): string {
+function poolCounts(overview: PoolOverview, isSeen: boolean): string {
   const { memberCount, electionCount, servers } = overview;
   const keepers = backendRows(overview);
+  const all = counted(keepers.length, servers === undefined ? 'voter' : 'server');
+  if (!isSeen) return keepers.length > 0 ? `0 of ${all} answer` : '';
   const inStep = keepers.filter(({ tone }) => tone === 'good').length;
-  const backendCount = `${inStep} of ${counted(keepers.length, servers === undefined ? 'voter' : 'server')} in step`;
   return [
     counted(memberCount, 'member'),
     counted(electionCount, 'election'),
-    ...(keepers.length > 0 ? [backendCount] : []),
+    ...(keepers.length > 0 ? [`${inStep} of ${all} in step`] : []),
   ].join(' · ');
 }
 
@@ -160,7 +173,12 @@ function alarmRows(overview: PoolOverview): readonly PoolRow[] {
   const rows = failed.map(
     ({ election }): PoolRow => ({ name: election, tone: 'warn', text: 'has failed', detail: '' }),
   );
-  return [...rows, ...drainingRows(overview)];
+  const orphaned = (overview.orphaned ?? []).map(
+    (name): PoolRow => ({ name, tone: 'bad', text: 'has no candidate', detail: '' }),
+  );
+  const members: StateView =
+    overview.memberCount === 0 ? { tone: 'bad', text: 'has no members' } : { tone: 'good', text: 'has members again' };
+  return [{ name: 'the pool', ...members, detail: '' }, ...rows, ...orphaned, ...drainingRows(overview)];
 }
 
 function counted(count: number, what: string): string {
@@ -219,14 +237,26 @@ class ShardMoves {
     return changes;
   }
 
-  view(atMs: number): SpreadView {
+  view(atMs: number, { elections }: PoolOverview): SpreadView {
     const spread = this.#spread;
     const { group, shards, leaderless } = spread;
     const before = atMs < this.#endedMs + SHOWN_FOR_MS ? this.#before : spread;
-    const holders = spread.holders.map((holder) => ({ ...holder, gained: holder.led - ledIn(before, holder.session) }));
+    const listed = shards > MAX_NAMED_SHARDS ? [] : elections.filter(({ election }) => isShardOf([spread], election));
+    const holders = spread.holders.map((holder) => ({
+      ...holder,
+      gained: holder.led - ledIn(before, holder.session),
+      shardNames: listed
+        .filter(({ session }) => session === holder.session)
+        .map(({ election }) => election.slice(group.length + 1))
+        .join(', '),
+    }));
     const tone = isEven(spread) ? 'good' : atMs >= this.#allLedMs + ALARM_AFTER_MS ? 'bad' : 'warn';
     return { group, shards, leaderless, holders, state: { tone, text: spreadText(spread) } };
   }
+}
+
+function withoutHolders(spread: SpreadOverview): SpreadOverview {
+  return { ...spread, holders: [], leaderless: spread.shards, toMove: 0 };
 }
 
 function isEven({ leaderless, toMove }: SpreadOverview): boolean {

@@ -35,7 +35,7 @@ export class RequestGuard {
     }
     const site = headers['sec-fetch-site'] ?? 'none';
     const isOther = (origin !== undefined && !isOriginOf(origin, host)) || !['same-origin', 'none'].includes(`${site}`);
-    // A link from any site may open the page, but not the event stream, whose connections are limited.
+    // A link from any site may open the page, but nothing else.
     const isLink = url === '/' && headers['sec-fetch-mode'] === 'navigate' && origin === undefined;
     return isOther && !isLink ? { status: 403, message: 'cross-site requests are not allowed' } : undefined;
   }

@@ -10,7 +10,9 @@ import { queryByGivenName } from '../../pool/client/given-names.js';
 import { BucketClient, type PoolClient, VoterClient } from '../../pool/client/pool-client.js';
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
 import { type ElectionName, parsePoolName } from '../../pool/core/ids.js';
+import { storedElections } from '../../pool/core/shard-names.js';
 import type { PoolName } from '../../pool/index.js';
+import type { FoundLeader } from '../../pool/member/leaders/leader-source.js';
 import { DEFAULT_BUCKET, DEFAULT_PROMISE_MS } from '../../pool/member/options.js';
 import { NatsRpcDriver } from '../../transport/nats/index.js';
 import type { CommandCall } from '../command.js';
@@ -155,6 +157,13 @@ export class PoolQuery implements AsyncDisposable {
         ),
       election,
     );
+  }
+
+  /** Asks the voters for the leader of one election. Resolves with `undefined` if there is none, or there are no voters. */
+  async lookUp(election: ElectionName): Promise<FoundLeader | undefined> {
+    const stored = storedElections(election);
+    const found = await this.#client.leaders?.lookUp(stored);
+    return stored.flatMap((each) => found?.get(each) ?? [])[0];
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,7 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { GraftError } from '../../base/errors.js';
-import { type NodeId, parseNodeId } from '../../base/names.js';
+import { isNodeId, type NodeId, parseNodeId } from '../../base/names.js';
+import { systemClock } from '../../runtime/clock.js';
 import { ChildSignal, pause } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
@@ -8,6 +9,8 @@ import type { ObservableBucketDriver, ObservedBucket } from '../buckets/bucket-d
 import { AMONG_VOTERS, openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
 import { type ElectionName, MAX_RANDOM_ID, type PoolName, type Session } from '../core/ids.js';
 import { bucketNameOf } from '../core/jetstream/bucket-identity.js';
+import type { LeaderSource } from '../member/leaders/leader-source.js';
+import { type VoterConnection, VoterLeaders } from '../member/leaders/voter-leaders.js';
 import { DEFAULT_BUCKET } from '../member/options.js';
 import type { TriggerLink } from '../trigger-sender.js';
 import {
@@ -17,10 +20,17 @@ import {
   MEMBERS_EAR,
   type MemberReport,
 } from '../wire/bucket-json.js';
-import { type PoolTrigger, type PoolTriggerResponse, type Report, triggerEnvelope } from '../wire/codec.js';
+import {
+  type PoolQuestion,
+  type PoolTrigger,
+  type PoolTriggerResponse,
+  type Report,
+  triggerEnvelope,
+} from '../wire/codec.js';
 import { BucketOrphans, type UnreleasedElection } from './bucket-orphans.js';
 import { isAllLed, overviewOf, overviewOfMembers, type PoolOverview } from './pool-overview.js';
 import { shardsOf } from './spread-overview.js';
+import { votersOf } from './voter-health.js';
 import { VoterReports } from './voter-reports.js';
 
 /** Members are unknown in advance. Once every election has a leader, this long without a report ends a query. */
@@ -43,6 +53,8 @@ export interface PoolClient extends AsyncDisposable, TriggerLink {
    * @param election is listed even if there are too many to list them all.
    */
   overview(pool: PoolName, options: QueryOptions, election?: ElectionName): Promise<PoolOverview>;
+  /** With voters, finds leaders that the last {@link overview} had no room for. It costs them far less than that. */
+  readonly leaders?: LeaderSource;
   /** The server's error, if this user lacks a permission. */
   readonly refusal: GraftError | undefined;
   /** Asks a member to step down. There is no response: poll {@link overview} for the result. */
@@ -52,8 +64,12 @@ export interface PoolClient extends AsyncDisposable, TriggerLink {
 }
 
 /** Queries the voters, about one pool or about themselves. */
-export class VoterClient implements PoolClient {
+export class VoterClient implements PoolClient, VoterConnection {
   onTriggerResponse: PoolClient['onTriggerResponse'];
+  readonly leaders: VoterLeaders = new VoterLeaders(this, systemClock);
+  /** The timeout of a lookup. */
+  readonly promiseMs = 5_000;
+  voters: readonly NodeId[] = [];
   readonly #pool: PoolName | undefined;
   /** Tells the responses to this client from those to others on the same subject. */
   readonly #asker: Session = randomInt(1, MAX_RANDOM_ID);
@@ -81,6 +97,7 @@ export class VoterClient implements PoolClient {
       receive: (message) => {
         if (message.kind === 'report' && message.asker === client.#asker) client.#onReport(message);
         if (message.kind === 'leaders' && message.triggerResponse) client.onTriggerResponse?.(message.triggerResponse);
+        else if (message.kind === 'leaders') client.leaders.receive(message);
         return true;
       },
       report: onError,
@@ -116,7 +133,14 @@ export class VoterClient implements PoolClient {
   }
 
   async overview(pool: PoolName, options: QueryOptions, election?: ElectionName): Promise<PoolOverview> {
-    return overviewOf(pool, await this.reports(options, election), election);
+    const reports = await this.reports(options, election);
+    this.voters = votersOf(reports).filter(isNodeId);
+    return overviewOf(pool, reports, election);
+  }
+
+  ask(question: Pick<PoolQuestion, 'lookUp' | 'elections'>): void {
+    if (this.#pool === undefined) return;
+    this.#channel?.send(toVoters(this.#pool), { kind: 'question', asker: this.#asker, ...question });
   }
 
   get refusal(): GraftError | undefined {

@@ -217,3 +217,17 @@ test('the groups of hosts are counted, and the unhealthy ones named', () => {
     expect.stringMatching(/^c is being removed/),
   ]);
 });
+
+test.each([
+  ['by name', ALL, ['a', 'b', 'c'], 0],
+  ['by their number', { ...statusOf(1, leading('a', 1)), voters: undefined, missing: [], missingCount: 2 }, ['a'], 2],
+])('if no node answers, the term and the voters stay, if those are known %s', (_, last, missing, unnamedMissing) => {
+  const observation = new Observation(0);
+  observation.take(last);
+  for (const atMs of [2_000, 3_000]) {
+    observation.take({ ...statusOf(atMs), voters: undefined, missing: [], missingCount: 0 });
+    const snapshot = observation.snapshot(atMs, 5);
+    expect(snapshot).toMatchObject({ term: 1, nodes: [], missing, unnamedMissing });
+    expect(snapshot.changes.map(({ text }) => text)).not.toContain('nobody leads');
+  }
+});

@@ -59,6 +59,17 @@ test('while nobody can be asked, the page does not say that all is well', () => 
   expect([seen.snapshot.headline.tone, ...texts(seen)]).toEqual(['good', 'unreachable', 'reachable again']);
 });
 
+test('the loss of all members and their return are changes, although voters report no group meanwhile', () => {
+  const seen = new PoolObservation(look([45, 45]), 0);
+  const empty = ['v1', 'v2', 'v3'].map((voter) => voterReport(voter, seenSpread([], { spreads: [] })));
+  for (const atMs of [1, 2]) seen.take(overviewOf('orders', empty), atMs);
+  seen.take(look([90]), 3);
+  expect(texts(seen)).toEqual([
+    ...['the pool has no members', 'shard: m1 is gone', 'shard: m2 is gone', 'shard: 90 without a leader'],
+    ...['the pool has members again', 'shard: m1 has joined', 'shard: 90 shards moved, evenly spread: 90 each'],
+  ]);
+});
+
 test('only the last 100 changes are kept', () => {
   const seen = new PoolObservation(look([90]), 0);
   for (let atMs = 1; atMs <= 60; atMs++) seen.take(look(atMs % 2 === 0 ? [90] : [45, 45]), atMs);

@@ -56,13 +56,13 @@ describe('a page of another origin', () => {
     expect(tells({ host: HOST, ...headers })).toBe(403);
   });
 
-  test('may have a link to the page, which is no request of its own, but not to the events', () => {
+  test('may have a link to the page, which is no request of its own, but not to the snapshots', () => {
     const link = { host: HOST, 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' };
     expect(tells(link)).toBe('told');
-    expect(new RequestGuard([]).refusalToRead(requestWith(link, '/events'))?.status).toBe(403);
+    expect(new RequestGuard([]).refusalToRead(requestWith(link, '/snapshot'))?.status).toBe(403);
   });
 
-  test('twin: the page itself gets the events, also by https from a proxy', () => {
+  test('twin: the page itself gets the snapshots, also by https from a proxy', () => {
     expect(tells({ host: HOST, origin: ORIGIN, 'sec-fetch-site': 'same-origin' })).toBe('told');
     expect(tells({ host: HOST, origin: `https://${HOST}` })).toBe('told');
   });

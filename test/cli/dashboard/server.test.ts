@@ -1,11 +1,10 @@
-// The server of graft dashboard over real connections: the pages and events that it serves, and the requests that it
+// The server of graft dashboard over real connections: the pages that it serves, and the requests that it
 // refuses.
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { afterEach, describe, expect, test } from 'vitest';
 import { DashboardServer } from '../../../src/cli/dashboard/dashboard-server.js';
 import { Observation } from '../../../src/cli/dashboard/observation.js';
-import { MAX_LISTENERS } from '../../../src/cli/dashboard/open-pages.js';
 import { TOKEN_HEADER } from '../../../src/cli/dashboard/page-protocol.js';
 import { parseAllowedNames } from '../../../src/cli/dashboard/request-guard.js';
 import { UsageError } from '../../../src/cli/exit.js';
@@ -25,6 +24,7 @@ async function start(options: { readonly stepDownClient?: ClusterClient; readonl
     listen: parseListenAddress(options.listen ?? '127.0.0.1:0'),
     stepDownClient: options.stepDownClient,
   });
+  server.publish(new Observation(0).snapshot(1, 0));
   return server;
 }
 
@@ -48,16 +48,8 @@ async function answer(path: string, asking?: Asking) {
   return { status: response.statusCode, headers: response.headers, text };
 }
 
-/** Reads server-sent events up to the greeting, and returns its data. */
-async function greeting(response: IncomingMessage): Promise<{ readonly stepDownToken: string }> {
-  let text = '';
-  for await (const chunk of response.setEncoding('utf8')) {
-    text += String(chunk);
-    const [, data] = /^event: greeting\ndata: (.*)\n/m.exec(text) ?? [];
-    if (data !== undefined) return JSON.parse(data);
-  }
-  throw new Error(`no greeting in ${text}`);
-}
+/** The body of a request for the leadership of `a` in term 1. */
+const confirmed = (more = {}) => JSON.stringify({ leader: 'a', term: 1, ...more });
 
 /** A leader that hands over to the named node, or to `b`. A test can hold it back. */
 class ObedientCluster implements Inquirer {
@@ -95,9 +87,7 @@ async function startObeyed() {
   const cluster = new ObedientCluster();
   const stepDownClient = new ClusterClient({ cluster: 'jobs', inquirer: cluster });
   const { url } = await start({ stepDownClient });
-  const events = await ask('/events');
-  const { stepDownToken } = await greeting(events);
-  events.destroy();
+  const { stepDownToken } = JSON.parse((await answer('/snapshot')).text).greeting;
   const headers = { origin: new URL(url).origin, [TOKEN_HEADER]: stepDownToken };
   const post = (body: string, more = {}) =>
     answer('/step-down', { method: 'POST', headers: { ...headers, ...more }, body });
@@ -130,48 +120,20 @@ describe('the page', () => {
   test('can only be read: other methods are refused, and HEAD has no body', async () => {
     await start();
     expect(await answer('/', { method: 'HEAD' })).toMatchObject({ status: 200, text: '' });
-    expect(await answer('/events', { method: 'HEAD' })).toMatchObject({ status: 200, text: '' });
-    for (const path of ['/', '/events']) {
+    expect(await answer('/snapshot', { method: 'HEAD' })).toMatchObject({ status: 200, text: '' });
+    for (const path of ['/', '/snapshot']) {
       expect(await answer(path, { method: 'POST' })).toMatchObject({ status: 405, headers: { allow: 'GET, HEAD' } });
     }
   });
 
-  test.each(['/', '/events', '/step-down'])('is refused under a host name that is not allowed: %s', async (path) => {
-    await start();
-    expect((await answer(path, { headers: { host: 'evil.example' } })).status).toBe(421);
-    expect((await answer(path, { headers: { origin: 'http://evil.example' } })).status).toBe(403);
-  });
-});
-
-describe('events', () => {
-  test('reach every page that listens', async () => {
-    const dashboard = await start();
-    const pages = await Promise.all([ask('/events'), ask('/events')]);
-    expect(pages.map(({ headers }) => headers['content-type'])).toEqual(['text/event-stream', 'text/event-stream']);
-    const heard = pages.map(async (page) => {
-      for await (const chunk of page.setEncoding('utf8')) if (String(chunk).includes('event: snapshot')) return true;
-      return false;
-    });
-    dashboard.publish(new Observation(0).snapshot(1, 0));
-    expect(await Promise.all(heard)).toEqual([true, true]);
-  });
-
-  test('are refused to one page too many, and accepted again when one has left', async () => {
-    await start();
-    const pages = await Promise.all(Array.from({ length: MAX_LISTENERS }, () => ask('/events')));
-    expect(await answer('/events')).toMatchObject({ status: 503, text: expect.stringContaining('close one') });
-    pages[0]?.destroy();
-    await expect
-      .poll(
-        async () => {
-          const response = await ask('/events');
-          response.destroy();
-          return response.statusCode;
-        },
-        { timeout: 30_000 },
-      )
-      .toBe(200);
-  });
+  test.each(['/', '/snapshot', '/leader', '/step-down'])(
+    'is refused under a host name that is not allowed: %s',
+    async (path) => {
+      await start();
+      expect((await answer(path, { headers: { host: 'evil.example' } })).status).toBe(421);
+      expect((await answer(path, { headers: { origin: 'http://evil.example' } })).status).toBe(403);
+    },
+  );
 });
 
 describe('a step-down', () => {
@@ -184,34 +146,35 @@ describe('a step-down', () => {
 
   test('from the page makes the leader hand over, to its heir or to the named node', async () => {
     const { cluster, post } = await startObeyed();
-    expect(await post('{}')).toMatchObject({ status: 200, text: '{"from":"a","to":"b","term":2}\n' });
-    expect(await post('{"to":"c"}')).toMatchObject({ status: 200, text: '{"from":"a","to":"c","term":2}\n' });
+    expect(await post(confirmed())).toMatchObject({ status: 200, text: '{"from":"a","to":"b","term":2}\n' });
+    expect(await post(confirmed({ to: 'c' }))).toMatchObject({ status: 200, text: '{"from":"a","to":"c","term":2}\n' });
     expect(cluster.heirs).toEqual([undefined, 'c']);
   });
 
   test('is refused by GET, without the token, and with an invalid body, before the leader is asked', async () => {
     const { cluster, headers, post } = await startObeyed();
     expect((await answer('/step-down', { headers })).status).toBe(405);
-    expect((await post('{}', { [TOKEN_HEADER]: 'another' })).status).toBe(403);
-    expect((await post('{}', { origin: 'http://evil.example' })).status).toBe(403);
-    for (const body of ['[]', '{', '{"to":1}', '{"to":"a b"}', `{"to":"${'x'.repeat(2_000)}"}`]) {
+    expect((await post(confirmed(), { [TOKEN_HEADER]: 'another' })).status).toBe(403);
+    expect((await post(confirmed(), { origin: 'http://evil.example' })).status).toBe(403);
+    const wrong = [{ to: 1 }, { to: 'a b' }, { to: 'x'.repeat(2_000) }, { leader: undefined }, { term: '1' }];
+    for (const body of ['', '[]', '{', '{}', ...wrong.map(confirmed)]) {
       expect((await post(body)).status, body).toBe(400);
     }
     expect(cluster.heirs).toEqual([]);
   });
 
-  test('that the leader refuses has the reason in its answer', async () => {
-    const { post } = await startObeyed();
-    const { status, text } = await post('{"to":"a"}');
-    expect([status, JSON.parse(text).message]).toEqual([409, expect.stringContaining('which leads already')]);
+  test.each([{ leader: 'b' }, { term: 0 }])('for a leadership that has ended is refused: %j', async (former) => {
+    const { cluster, post } = await startObeyed();
+    const { status, text } = await post(confirmed(former));
+    expect([status, JSON.parse(text).error, cluster.heirs]).toEqual([409, 'NOT_LEADER', []]);
   });
 
   test('is refused while another one is under way, and does not reach the new leader', async () => {
     const { cluster, post } = await startObeyed();
     cluster.isHeldBack = true;
-    const first = post('{}');
+    const first = post(confirmed());
     await expect.poll(() => cluster.heirs, { timeout: 30_000 }).toEqual([undefined]);
-    expect((await post('{}')).status).toBe(409);
+    expect((await post(confirmed())).status).toBe(409);
     cluster.releaseWaiting();
     expect((await first).status).toBe(200);
     expect(cluster.heirs).toEqual([undefined]);
@@ -219,15 +182,13 @@ describe('a step-down', () => {
 });
 
 describe('the server', () => {
-  test('closes while pages listen and a step-down is under way', async () => {
+  test('closes while a step-down is under way', async () => {
     const { cluster, post } = await startObeyed();
-    const page = await ask('/events');
-    const ended = once(page.resume(), 'close');
     cluster.isHeldBack = true;
-    const cut = expect(post('{}')).rejects.toThrow();
+    const cut = expect(post(confirmed())).rejects.toThrow();
     await expect.poll(() => cluster.heirs, { timeout: 30_000 }).toEqual([undefined]);
     await server?.close();
-    await Promise.all([ended, cut]);
+    await cut;
   });
 
   test('refuses an address that is in use, with advice', async () => {

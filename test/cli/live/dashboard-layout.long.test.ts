@@ -105,3 +105,33 @@ test.each(['cluster', 'pool'])('the page of a %s shows a schedule and its error,
   );
   expect([await visit.overflowPx(), await visit.faintTexts(), visit.complaints]).toEqual([0, [], []]);
 });
+
+/** Runs in the browser, and returns the names of the timeline's lanes that are cut off. */
+function clippedLanes(): string[] {
+  const lanes = [...document.querySelectorAll('.lanes span')];
+  return lanes
+    .filter((lane) => lane.scrollWidth > lane.clientWidth || lane.scrollHeight > lane.clientHeight + 1)
+    .map((lane) => lane.textContent);
+}
+
+test.each([
+  ['end', ['reports-worker-prod-0', 'reports-worker-prod-1', 'reports-worker-prod-2']],
+  ['start', ['a-reports-worker-production', 'b-reports-worker-production', 'c-reports-worker-production']],
+  ['middle', ['eu', 'us', 'ap'].map((region) => `reports-worker-prod-${region}-primary-instance`)],
+])('long ids that differ at the %s have different labels in the ring and the timeline', async (_, ids) => {
+  const observation = new Observation(0);
+  for (const [atMs, leader] of ids.entries()) {
+    observation.take({ ...replicasOf([leader, ...ids.filter((id) => id !== leader)]), atMs });
+  }
+  await using server = await serve('cluster');
+  server.publish(observation.snapshot(ids.length, 0));
+  for (const width of [1_280, 320]) {
+    await using visit = await browser.visit(server.url, { viewport: { width, height: 900 } });
+    await visit.page.locator('.node-id').first().waitFor();
+    for (const selector of ['.node-id', '.lanes span']) {
+      expect(new Set(await visit.page.locator(selector).allTextContents()).size, selector).toBe(ids.length);
+    }
+    expect(await visit.page.evaluate(clippedLanes)).toEqual([]);
+    expect([await visit.page.evaluate(obscuredTexts), await visit.overflowPx()]).toEqual([[], 0]);
+  }
+});

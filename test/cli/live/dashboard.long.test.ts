@@ -144,7 +144,7 @@ describe('a page of graft dashboard', () => {
     await draws(page, { heard: 1, missing: 1 });
     // A poll whose answers come late adds a period in between.
     const history = new RegExp(
-      `^${leader}, term \\d+, for .+ so far\n(.+\n)*nobody leads, for .+\n(.+\n)*${former}, term \\d+, for \\S+( \\S+)?\n`,
+      `^${leader}, term \\d+, for .+ so far\n(.+\n)*nobody leads, for .+\n(.+\n)*${former}, term \\d+, for about \\S+( \\S+)?\n`,
     );
     await vi.waitFor(async () => {
       expect(`${(await page.locator('#periods span').allTextContents()).join('\n')}\n`).toMatch(history);
@@ -222,9 +222,11 @@ describe('a page of graft dashboard', () => {
     await page.getByRole('button', { name: `Step down: ${former}` }).click();
     await page.getByText('Hand over?').waitFor();
     expect((await graftHere(['step-down', ...asked()])).code).toBe(0);
-    await shows(page, '#outcome', new RegExp(`^No request was sent: the leader has changed from ${former} to \\w$`));
-    await page.getByText('Hand over?').waitFor({ state: 'hidden' });
-    await expectSound(visit);
+    await leaderShown(page, former);
+    const term = await ledTerm();
+    await page.getByRole('button', { name: 'Hand over' }).click();
+    await shows(page, '#outcome', new RegExp(`^Nothing was handed over: ${former} no longer leads`));
+    expect([await ledTerm(), await visit.faintTexts()]).toEqual([term, []]);
   });
 
   test('has no buttons if the dashboard was started without --allow-step-down, and says so', async () => {
@@ -260,13 +262,7 @@ describe('a page of another site', () => {
       await using visit = await browser.visit(`http://127.0.0.1:${port}/`);
       const { page } = visit;
       const attack = (code: string) => page.evaluate(code.replaceAll('$URL', urlOf(dashboard)));
-      expect(
-        await attack(`new Promise((resolve) => {
-          const source = new EventSource('$URLevents');
-          source.onmessage = source.onopen = () => resolve('heard');
-          source.onerror = () => resolve('nothing');
-        })`),
-      ).toBe('nothing');
+      expect(await attack(`fetch('$URLsnapshot').then(() => 'received', () => 'nothing')`)).toBe('nothing');
       const before = await ledTerm();
       await attack(
         `fetch('$URLstep-down', { method: 'POST', mode: 'no-cors', body: '{}' }).then(() => undefined).catch(() => undefined)`,

@@ -54,13 +54,14 @@ async function startVoter(id: string): Promise<Voter> {
   return voter;
 }
 
+async function work({ signal }: { readonly signal: AbortSignal }): Promise<void> {
+  if (!signal.aborted) await once(signal, 'abort');
+}
+
 async function startCopy(options: PoolOptions, shards: number): Promise<Pool> {
   const pool = await Pool.join(options);
   onTestFinished(() => pool.close());
   pool.on('asyncError', () => undefined);
-  const work = async ({ signal }: { readonly signal: AbortSignal }) => {
-    if (!signal.aborted) await once(signal, 'abort');
-  };
   for (const leading of [pool.lead({ shards }, work), pool.lead('nightly-report', work)])
     leading.catch(() => undefined);
   return pool;
@@ -89,6 +90,12 @@ async function draws({ page }: Visit, squares: readonly number[]): Promise<void>
   const count = `['.stack-led .within', '.surplus', '.lacking'].map((kind) =>
     [...document.querySelectorAll(kind)].map((path) => path.getAttribute('d')).join('').split('z').length - 1)`;
   await vi.waitFor(async () => expect(await page.evaluate(count)).toEqual(squares), LIMIT);
+}
+
+/** Asks the page who leads a shard. */
+async function find({ page }: Visit, shard: string): Promise<void> {
+  await page.getByRole('searchbox').fill(shard);
+  await page.keyboard.press('Enter');
 }
 
 test('1,000 shards: a tenth copy gets its share, a voter is lost and replaced, and then all voters are gone', async () => {
@@ -134,6 +141,8 @@ test('1,000 shards: a tenth copy gets its share, a voter is lost and replaced, a
 
   await Promise.all(voters.map((voter) => voter.close()));
   await shows(visit, '#headline', /^Unreachable$/);
+  await shows(visit, '#counts', /^0 of 3 voters answer$/);
+  await shows(visit, '#keepers', /^(v\d does not answer ){3}$/);
   expect(visit.complaints).toEqual([]);
   expect(await dashboard.end('SIGINT')).toBe(0);
   await shows(visit, '#sight', /no connection/);
@@ -176,4 +185,61 @@ test('the page names a failing shard and a draining member, and shows the error 
   await shows(visit, '#headline', /^Work is failing$/);
   await pool.drain();
   await shows(visit, '#problems', /member web-1 is draining/);
+});
+
+test.each(['voters', ...BUCKET_BACKENDS])(
+  'on %s, the page names the leader of each of 12 shards, and its history has an outage of all members',
+  async (backend) => {
+    const hasVoters = backend === 'voters';
+    if (hasVoters) await Promise.all(VOTERS.map(startVoter));
+    const options = () => (hasVoters ? { rpc: rpc() } : { ...backends.options(backend), promiseMs: PROMISE_MS });
+    const start = (member: string) => startCopy({ name: 'small', member, ...options() }, 12);
+    const members = await Promise.all(['a', 'b'].map(start));
+    await using dashboard = await startDashboard('--pool', 'small', ...(hasVoters ? [] : backends.flags(backend)));
+    await using visit = await browser.visit(dashboard.stdout.trim());
+    await shows(visit, '#spreads h2', /evenly spread: 6 each/);
+    const shards = [...Array(12).keys()];
+    const owned = members.map((pool) => shards.filter((shard) => pool.isLeader(`shard.${shard}`)));
+    expect(await visit.page.locator('.stack-led .shard-names').allTextContents()).toEqual(
+      owned.map((each) => each.join(', ')),
+    );
+    await find(visit, `${owned[1][0]}`);
+    await shows(visit, 'output', new RegExp(`shard\\.${owned[1][0]} was led by b, term \\d+$`));
+    await find(visit, '<i>12</i>');
+    await shows(visit, 'output', /shard\.<i>12<\/i> had no known leader/);
+    await find(visit, 'a b');
+    await shows(visit, 'output', /"shard\.a b"/);
+
+    await Promise.all(members.map((pool) => pool.close()));
+    await shows(visit, '#changes', /the pool has no members/);
+    for (const member of ['a', 'b']) await shows(visit, '#changes', new RegExp(`shard: ${member} is gone`));
+    await start('c');
+    await shows(visit, '#changes', /the pool has members again.*the pool has no members/);
+    await shows(visit, '#changes', /evenly spread: 12 each.*shard: c has joined/);
+  },
+);
+
+test('with 100,000 shards, the page stays small and live, and finds the leader of any shard', async () => {
+  const shards = 100_000;
+  const voter = '--id v --voters v --initial-cluster-state new --promise 10s'.split(' ');
+  const where = ['--dir', join(folder, 'large'), '--server', server.urls.join()];
+  const pool = await Pool.join({ name: 'large', member: 'web-1', rpc: rpc() });
+  onTestFinished(() => pool.close());
+  pool.on('asyncError', () => undefined);
+  pool.lead({ shards }, work).catch(() => undefined);
+  await using _voter = await GraftProcess.start(['voters', ...voter, ...where]);
+  await vi.waitUntil(() => pool.isLeader('shard.99999'), LIMIT);
+  await using dashboard = await startDashboard('--pool', 'large');
+  await using visit = await browser.visit(dashboard.stdout.trim());
+  await shows(visit, '#spreads h2', /100,000 shards over one member, evenly spread/);
+  const before = await visit.page.textContent('#changes');
+  for (let shard = 99_999; shard > 0; shard -= 5_000) {
+    await find(visit, `${shard}`);
+    await shows(visit, 'output', new RegExp(`shard\\.${shard} was led by web-1`));
+  }
+  // Voters drop queries that come too often, which the page would record as an outage.
+  const uptime = await visit.page.textContent('#keepers');
+  await vi.waitFor(async () => expect(await visit.page.textContent('#keepers')).not.toBe(uptime), LIMIT);
+  expect(await visit.page.textContent('#changes')).toBe(before);
+  expect((await visit.page.content()).length).toBeLessThan(30_000);
 });

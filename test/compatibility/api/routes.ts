@@ -9,7 +9,7 @@ const METHODS = ['PUT', 'GET', 'HEAD', 'POST', 'PATCH', 'DELETE'];
 /** Paths as the docs write them (`POST /stepdown`, `/ready`), and as the report does. */
 const PATH_HINT = /(?:`(?:[A-Z]+ )?|^route .*, (?:\/cluster)?)(\/[a-z-]*(?:\/KEY)?)[`:]/gm;
 /** No page of the docs names these, since only the dashboard's own script requests them. */
-const UNDOCUMENTED_PATHS = ['/', '/events', '/step-down'];
+const UNDOCUMENTED_PATHS = ['/', '/leader', '/snapshot', '/step-down'];
 const START_LIMIT_MS = 60_000;
 
 interface Listener {

@@ -1,9 +1,9 @@
 // The page of graft dashboard. Each snapshot contains everything, so the page is complete even if it missed some.
-import type { Snapshot } from '../page-protocol.js';
+import type { Greeting, Snapshot } from '../page-protocol.js';
 import { Connection } from './connection.js';
 import { byId, setText } from './elements.js';
 import { GroupsCard } from './groups-card.js';
-import { type HandOverChoice, NodeTable, StepDown } from './node-table.js';
+import { NodeTable, StepDown } from './node-table.js';
 import { Ring } from './ring.js';
 import { SchedulesCard } from './schedules-card.js';
 import { ChangeList, hasAnswers, Summary } from './summary.js';
@@ -20,33 +20,26 @@ class Page {
   readonly #summary = new Summary();
   readonly #ring = new Ring(byId('ring'));
   readonly #stepDown = new StepDown();
-  readonly #nodes = new NodeTable((choice) => this.#askToHandOver(choice));
+  readonly #nodes = new NodeTable((to) => this.#stepDown.ask(to));
   readonly #groups = new GroupsCard();
   readonly #timeline = new Timeline();
   readonly #schedules = new SchedulesCard();
   readonly #changes = new ChangeList();
   readonly #reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
-  #latest: Snapshot | undefined;
   #drawnMs = 0;
 
   open(): void {
-    this.#connection.open<Snapshot>({
-      greet: ({ cluster, stepDownToken }) => {
-        this.#stepDown.token = stepDownToken;
-        setText(byId('cluster'), cluster);
-        byId('watches-only').hidden = stepDownToken !== null;
-      },
-      show: (snapshot) => this.#show(snapshot),
-    });
+    this.#connection.open<Snapshot>((snapshot, greeting) => this.#show(snapshot, greeting));
     requestAnimationFrame((atMs) => this.#draw(atMs));
   }
 
-  #show(snapshot: Snapshot): boolean {
-    this.#latest = snapshot;
+  #show(snapshot: Snapshot, { cluster, stepDownToken }: Greeting): boolean {
+    setText(byId('cluster'), cluster);
+    byId('watches-only').hidden = stepDownToken !== null;
     this.#summary.show(snapshot);
     this.#ring.show(snapshot);
-    this.#stepDown.noticeLeader(snapshot.leader);
-    this.#nodes.show(snapshot, this.#stepDown.token !== null);
+    this.#stepDown.show(snapshot, stepDownToken);
+    this.#nodes.show(snapshot, stepDownToken !== null);
     this.#groups.show(snapshot);
     // The server's clock, since the browser's may be wrong.
     this.#timeline.show(snapshot, snapshot.atMs);
@@ -61,14 +54,8 @@ class Page {
     requestAnimationFrame((nextMs) => this.#draw(nextMs));
     if (atMs - this.#drawnMs < FRAME_MS) return;
     this.#drawnMs = atMs;
-    this.#connection.showState();
     // The lease always runs out when no snapshots come, even if the reader prefers no movement.
     if (!this.#reducedMotion.matches || !this.#connection.isLive) this.#ring.lease.draw(this.#connection.ageMs);
-  }
-
-  #askToHandOver(choice: HandOverChoice): void {
-    const leader = this.#latest?.leader;
-    if (leader !== undefined && leader !== null) this.#stepDown.ask(choice, leader);
   }
 }
 

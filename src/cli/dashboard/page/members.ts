@@ -114,3 +114,19 @@ export function linkText({ link, node }: ClusterMember, leader: string | null): 
 export function listed(words: readonly string[]): string {
   return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} and ${words.at(-1)}`;
 }
+
+const MAX_LABEL = 16;
+
+/** Shortens long ids to the first part in which they all differ. If there is no such part, they stay whole. */
+export function shortIds(ids: readonly string[]): readonly string[] {
+  for (let start = 0; ids.some(({ length }) => length > start); start++) {
+    const labels = ids.map((id) => (id.length > MAX_LABEL ? shortened(id, start) : id));
+    if (new Set(labels).size === new Set(ids).size) return labels;
+  }
+  return ids;
+}
+
+function shortened(id: string, start: number): string {
+  const rest = start === 0 ? id : `…${id.slice(start)}`;
+  return rest.length > MAX_LABEL ? `${rest.slice(0, MAX_LABEL - 1)}…` : rest;
+}

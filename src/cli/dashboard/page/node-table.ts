@@ -1,7 +1,8 @@
 import { brief, elapsed } from '../../text/time-text.js';
-import { type NodeView, type Snapshot, TOKEN_HEADER } from '../page-protocol.js';
+import { type HandOverRequest, type NodeView, type Snapshot, TOKEN_HEADER } from '../page-protocol.js';
+import { fetchWithin } from './connection.js';
 import { byId, html, KeyedRows, setText } from './elements.js';
-import { type ClusterMember, linkText, membersOf, roleText, workText } from './members.js';
+import { type ClusterMember, leadingNode, linkText, membersOf, roleText, workText } from './members.js';
 
 /** The style hides these unless the table has a replica. */
 const REPLICA_COLUMNS = ['Counts', 'Committed', 'Applied', 'Behind'] as const;
@@ -19,15 +20,14 @@ const COLUMNS = [
 ] as const;
 type Column = (typeof COLUMNS)[number];
 
-/** The node that should lead next, or `undefined` to let the leader choose. */
-export type HandOverChoice = { readonly to: string | undefined };
+type HandOverListener = (to: HandOverRequest['to']) => void;
 
 /** The table of all nodes. If it is allowed, each node that could lead next has a button for a handover. */
 export class NodeTable {
   readonly #rows: KeyedRows<NodeRow>;
-  readonly #onHandOver: (choice: HandOverChoice) => void;
+  readonly #onHandOver: HandOverListener;
 
-  constructor(onHandOver: (choice: HandOverChoice) => void) {
+  constructor(onHandOver: HandOverListener) {
     this.#onHandOver = onHandOver;
     const table = byId('nodes');
     const body = html('tbody', { role: 'rowgroup' });
@@ -73,9 +73,9 @@ class NodeRow {
   readonly element = html('tr', { role: 'row' });
   readonly #cells: ReadonlyMap<Column, HTMLElement>;
   readonly #button = html('button', { type: 'button' });
-  #choice: HandOverChoice = { to: undefined };
+  #to: HandOverRequest['to'];
 
-  constructor(onHandOver: (choice: HandOverChoice) => void) {
+  constructor(onHandOver: HandOverListener) {
     this.#cells = new Map(
       COLUMNS.map((column) => {
         const isName = column === 'Node';
@@ -83,7 +83,7 @@ class NodeRow {
         return [column, html(isName ? 'th' : 'td', { role, 'data-label': column, class: classOf(column) })];
       }),
     );
-    this.#button.addEventListener('click', () => onHandOver(this.#choice));
+    this.#button.addEventListener('click', () => onHandOver(this.#to));
     this.element.append(...this.#cells.values(), html('td', { role: 'cell', class: 'action' }, this.#button));
   }
 
@@ -120,75 +120,81 @@ class NodeRow {
 
   #offer({ id, role, node }: ClusterMember, canHandOver: boolean): void {
     const isLeader = role === 'leader';
-    this.#choice = { to: isLeader ? undefined : id };
+    this.#to = isLeader ? undefined : id;
     this.#button.hidden = !canHandOver || !(isLeader || (role === 'follower' && node?.priority !== 0));
     setText(this.#button, isLeader ? 'Step down' : 'Make leader');
     this.#button.setAttribute('aria-label', isLeader ? `Step down: ${id}` : `Make leader: ${id}`);
   }
 }
 
+/** Longer than the server waits for the leader. */
+const STEP_DOWN_TIMEOUT_MS = 70_000;
+
+interface Outcome {
+  readonly state: 'asking' | 'done' | 'failed';
+  readonly text: string;
+  /** The term of the leader that the text names. The text is shown only while that node leads. */
+  readonly term?: number;
+}
+
 /** Makes the leader hand over, after the reader has confirmed it. */
 export class StepDown {
   readonly #dialog = dialogOf('step-down');
-  readonly #question = byId('step-down-question');
-  readonly #outcome = byId('outcome');
-  /** The token to send with the request; null if the page is read-only. */
-  token: string | null = null;
-  #choice: HandOverChoice = { to: undefined };
-  #leader = '';
+  #token: string | null = null;
+  #leading: NodeView | undefined;
+  #request: HandOverRequest | undefined;
+  #outcome: Outcome = { state: 'asking', text: '' };
 
   constructor() {
     byId('step-down-no').addEventListener('click', () => this.#dialog.close());
-    byId('step-down-yes').addEventListener('click', () => {
+    byId('step-down-yes').addEventListener('click', async () => {
       this.#dialog.close();
-      void this.#send();
+      this.#showOutcome({ state: 'asking', text: 'Asking the leader to hand over …' });
+      this.#showOutcome(await this.#send());
     });
   }
 
-  /**
-   * Asks the reader to confirm.
-   * @param leader the leader that the reader sees.
-   */
-  ask(choice: HandOverChoice, leader: string): void {
-    this.#choice = choice;
-    this.#leader = leader;
-    const next = choice.to ?? 'its designated successor';
-    setText(this.#question, `${leader} ends its work first; then ${next} takes over.`);
+  show(snapshot: Snapshot, token: string | null): void {
+    this.#token = token;
+    this.#leading = leadingNode(snapshot);
+    this.#showOutcome(this.#outcome);
+  }
+
+  /** Asks the reader to confirm. The server refuses the request if the leadership that is shown now has ended by then. */
+  ask(to: HandOverRequest['to']): void {
+    if (this.#leading === undefined) return;
+    const { id: leader, term } = this.#leading;
+    this.#request = { leader, term, to };
+    const next = to ?? 'its designated successor';
+    setText(byId('step-down-question'), `${leader} ends its work first; then ${next} takes over.`);
     // While the dialog is open, the browser keeps the focus inside. It closes the dialog on Escape, and then restores
     // the focus.
     this.#dialog.showModal();
   }
 
-  /**
-   * Closes the dialog when the leader has changed. The reader meant the former leader, and must not send the request to
-   * the new one.
-   */
-  noticeLeader(leader: string | null): void {
-    if (!this.#dialog.open || leader === null || leader === this.#leader) return;
-    this.#dialog.close();
-    this.#showOutcome('failed', `No request was sent: the leader has changed from ${this.#leader} to ${leader}`);
-  }
-
-  async #send(): Promise<void> {
-    this.#showOutcome('asking', 'Asking the leader to hand over …');
+  async #send(): Promise<Outcome> {
     try {
-      const response = await fetch('/step-down', {
+      const response = await fetchWithin('/step-down', STEP_DOWN_TIMEOUT_MS, {
         method: 'POST',
-        headers: { 'content-type': 'application/json', [TOKEN_HEADER]: this.token ?? '' },
-        body: JSON.stringify(this.#choice),
+        headers: { 'content-type': 'application/json', [TOKEN_HEADER]: this.#token ?? '' },
+        body: JSON.stringify(this.#request),
       });
-      const { from, to, term, message } = await response.json();
-      if (!response.ok) this.#showOutcome('failed', `Nothing was handed over: ${message}`);
-      else if (to === null) this.#showOutcome('failed', `${from} has stepped down; no new leader is known yet`);
-      else this.#showOutcome('done', `${from} has handed over to ${to}, which leads term ${term}`);
+      const { from, to, term, error, message } = await response.json();
+      // After these, the leader may well have stepped down.
+      if (error === 'NO_ANSWER' || error === 'NO_SUCCESSOR') return { state: 'failed', text: message };
+      if (!response.ok) return { state: 'failed', text: `Nothing was handed over: ${message}` };
+      if (to === undefined) return { state: 'failed', text: `${from} stepped down, but saw no successor` };
+      return { state: 'done', text: `${from} has handed over to ${to}, which leads term ${term}`, term };
     } catch {
-      this.#showOutcome('failed', 'graft dashboard did not answer: whether the leader steps down is not known');
+      return { state: 'failed', text: 'graft dashboard did not answer: whether the leader steps down is not known' };
     }
   }
 
-  #showOutcome(state: 'asking' | 'done' | 'failed', text: string): void {
-    this.#outcome.dataset['state'] = state;
-    setText(this.#outcome, text);
+  #showOutcome(outcome: Outcome): void {
+    this.#outcome = outcome;
+    const { state, text, term } = outcome;
+    byId('outcome').dataset['state'] = state;
+    setText(byId('outcome'), term === undefined || term === this.#leading?.term ? text : '');
   }
 }
 

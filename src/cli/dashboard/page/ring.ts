@@ -1,8 +1,7 @@
 import type { Snapshot } from '../page-protocol.js';
 import { setText, svg } from './elements.js';
-import { type ClusterMember, leadingNode, listed, membersOf, roleText } from './members.js';
+import { type ClusterMember, leadingNode, listed, membersOf, roleText, shortIds } from './members.js';
 
-const MAX_NAME = 16;
 const LEASE_GAP = 9;
 
 /**
@@ -42,15 +41,19 @@ export class Ring {
     const radius = nodeRadius(members.length);
     const places = placesOnRing(members.length);
     const placed = members.map((member, index) => ({ member, at: places[index] ?? { x: 0, y: 0 } }));
+    const labels = shortIds(members.map(({ id }) => id));
     const leader = placed.find(({ member }) => leading !== undefined && member.node === leading);
     this.#links.replaceChildren(
       ...placed.flatMap(({ member, at }) => (leader === undefined ? [] : linkBetween(leader.at, at, radius, member))),
     );
-    this.#nodes.replaceChildren(...placed.map(({ member, at }) => nodeAt(at, radius, member, members.length)));
-    const withoutLeader = snapshot.silentLeader === undefined ? 'nobody leads' : 'silent leader';
+    this.#nodes.replaceChildren(
+      ...placed.map(({ member, at }, index) => nodeAt(at, radius, member, labels[index] ?? '', members.length)),
+    );
+    const unnamed = snapshot.nodes.length === 0 ? 'nobody answers' : 'nobody leads';
+    const withoutLeader = snapshot.silentLeader === undefined ? unnamed : 'silent leader';
     this.#termText.textContent = leading === undefined ? withoutLeader : `term ${leading.term}`;
     if (leader !== undefined) this.lease.surround(leader.at, radius + LEASE_GAP);
-    const [left, top, width, height] = frameOf(places, radius, Math.max(...members.map(({ id }) => id.length)));
+    const [left, top, width, height] = frameOf(places, radius, Math.max(...labels.map(({ length }) => length)));
     this.#caption.setAttribute('transform', `translate(0 ${top + height})`);
     this.#drawing.setAttribute('viewBox', `${left} ${top} ${width} ${height}`);
     this.#drawing.setAttribute('aria-label', summaryOf(members));
@@ -64,7 +67,7 @@ function linkBetween(from: Point, to: Point, radius: number, { link, role }: Clu
   return [svg('line', { class: `link link-${kind}`, x1: start.x, y1: start.y, x2: end.x, y2: end.y })];
 }
 
-function nodeAt(at: Point, radius: number, member: ClusterMember, count: number): Element {
+function nodeAt(at: Point, radius: number, member: ClusterMember, label: string, count: number): Element {
   const { id, role, node, link } = member;
   const mark = svg('g', { class: `node node-${role} heard-${link}`, transform: `translate(${at.x} ${at.y})` });
   mark.append(
@@ -79,7 +82,7 @@ function nodeAt(at: Point, radius: number, member: ClusterMember, count: number)
   const anchor = { 'text-anchor': anchorOf(at, count) };
   mark.append(
     svg('text', { class: 'node-term', 'font-size': size, dy: '0.35em' }, inside),
-    svg('text', { class: 'node-id', y: below, ...anchor }, id.length > MAX_NAME ? `${id.slice(0, MAX_NAME - 1)}…` : id),
+    svg('text', { class: 'node-id', y: below, ...anchor }, label),
     svg('text', { class: 'node-role', y: below + 18, ...anchor }, roleText(member)),
   );
   return mark;
@@ -153,7 +156,7 @@ const ROOM_FOR_NAMES = 56;
 const ROOM_FOR_CAPTION = 52;
 /** Estimated widths of the longest role, and of one character of a name. */
 const ROLE_WIDTH = 125;
-const CHARACTER_WIDTH = 11;
+const CHARACTER_WIDTH = 12;
 /** The maximum number of nodes whose names fit on the ring. */
 const MAX_NAMED = 12;
 
@@ -187,7 +190,7 @@ export function frameOf(
 ): readonly [number, number, number, number] {
   const room = radius + ROOM_FOR_NAMES;
   const [top, bottom] = [Math.min(-RING_RADIUS, ...places.map(({ y }) => y)), Math.max(0, ...places.map(({ y }) => y))];
-  const label = hasNames(places.length) ? Math.max(ROLE_WIDTH, CHARACTER_WIDTH * Math.min(MAX_NAME, longestName)) : 0;
+  const label = hasNames(places.length) ? Math.max(ROLE_WIDTH, CHARACTER_WIDTH * longestName) : 0;
   const edges = places.map((at) => Math.abs(at.x) + (anchorOf(at, places.length) === 'middle' ? label / 2 : label));
   const half = Math.max(RING_RADIUS + radius + ROOM_FOR_NAMES / 2, ...edges);
   return [-half, top - room, 2 * half, bottom - top + 2 * room + ROOM_FOR_CAPTION];

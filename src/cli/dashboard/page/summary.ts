@@ -18,16 +18,17 @@ export class Summary {
     const learners = nodes.filter((node) => !node.observer && !isVoter(node)).length;
     const { answering, all } = voterCountsOf(snapshot);
     const parts = [
-      `${answering} of ${all} voters answer`,
+      `${obstacle === null ? answering : 0} of ${all} voters answer`,
       ...(all === 1 ? ['no spare voter'] : []),
       ...(learners > 0 ? [`${learners} without a vote`] : []),
       ...(observers > 0 ? [`${observers} observe`] : []),
       ...(unshownNodes > 0 ? [`${unshownNodes} more are not shown`] : []),
-      `term ${term}`,
+      ...(nodes.length > 0 || term > 0 ? [`term ${term}`] : []),
       ...sinceNobodyLeads(snapshot),
       ...(snapshot.notices ?? []),
     ];
-    setText(this.#counts, obstacle === null ? parts.join(' · ') : '');
+    // No voter is known until a node has answered.
+    setText(this.#counts, all > 0 ? parts.join(' · ') : '');
     this.#list([
       ...(obstacle === null ? [] : [`Unreachable, so this is the last known state: ${obstacle}`]),
       ...troubles,

@@ -1,6 +1,7 @@
 import { clockTime, elapsed } from '../../text/time-text.js';
 import type { LeaderPeriod, Snapshot } from '../page-protocol.js';
 import { byId, html, KeyedRows, scrollingList, setText, svg } from './elements.js';
+import { shortIds } from './members.js';
 
 const LANE_PX = 30;
 /** The minimum width of a bar, so that a leadership of a millisecond can be seen. */
@@ -34,7 +35,7 @@ export class Timeline {
     const lanes = lanesOf(spans);
     const widthPx = this.#strip.getBoundingClientRect().width;
     const words = spans.map(({ period }) => periodText(period, nowMs)).join('; ');
-    this.#names.replaceChildren(...lanes.map((lane) => html('span', { title: lane }, lane)));
+    this.#names.replaceChildren(...shortIds(lanes).map((label, at) => html('span', { title: lanes[at] ?? '' }, label)));
     this.#strip.setAttribute('height', String(LANE_PX * lanes.length + 22));
     this.#strip.setAttribute('aria-label', `The last ${elapsed(this.#windowMs)}, oldest first: ${words}`);
     this.#strip.replaceChildren(
@@ -75,9 +76,10 @@ class PeriodRow {
 function periodText(period: LeaderPeriod, nowMs: number): string {
   const { kind, leader, term, untilMs } = period;
   const lastedMs = Math.max(0, (untilMs ?? nowMs) - period.sinceMs);
-  const lasted = lastedMs < 1_000 ? `${Math.round(lastedMs)} ms` : elapsed(lastedMs);
+  // Each end of a period is known only to within one poll.
+  const lasted = lastedMs < 10_000 ? `${Math.max(0.1, lastedMs / 1_000).toFixed(1)}s` : elapsed(lastedMs);
   const what = leader === null ? laneOf(period) : `${leader}, ${kind === 'leader' ? `term ${term}` : 'not answering'}`;
-  return `${what}, for ${lasted}${untilMs === null ? ' so far' : ''}`;
+  return `${what}, for about ${lasted}${untilMs === null ? ' so far' : ''}`;
 }
 
 interface BarPlace {

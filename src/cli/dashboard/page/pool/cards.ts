@@ -1,4 +1,6 @@
+import { clockTime } from '../../../text/time-text.js';
 import type { HolderView, PoolRow, SpreadView, StateView } from '../../page-protocol.js';
+import { fetchWithin } from '../connection.js';
 import { html, KeyedRows, scrollingList, setText, svg } from '../elements.js';
 
 const KEYS = { led: 'led', surplus: 'to hand over', lacking: 'still to get', leaderless: 'no leader' };
@@ -14,12 +16,19 @@ export class SpreadCard {
   readonly #stacks: KeyedRows<Stack>;
   #shown = '';
 
-  constructor() {
+  constructor(group: string) {
     const stacks = html('ul', { class: 'stacks' });
     const keys = Object.entries(KEYS).map(([kind, text]) => html('li', { class: `key-${kind}` }, text));
     const legend = html('ul', { class: 'legend', 'aria-hidden': 'true' }, this.#scale, ...keys);
     this.#stacks = new KeyedRows(stacks);
-    this.element = html('section', { class: 'card' }, html('h2', {}, this.#title, this.#state), stacks, legend);
+    this.element = html(
+      'section',
+      { class: 'card' },
+      html('h2', {}, this.#title, this.#state),
+      stacks,
+      legend,
+      shardSearch(group),
+    );
   }
 
   show(spread: SpreadView): void {
@@ -42,6 +51,26 @@ export class SpreadCard {
   }
 }
 
+/** Makes the form that asks for the leader of one shard. A snapshot could not name them all in a large group. */
+function shardSearch(group: string): Element {
+  const input = html('input', { type: 'search', required: '' });
+  const result = html('output');
+  const label = html('label', {}, `Who leads ${group}.`, input);
+  const form = html('form', { class: 'shard-search' }, label, html('button', {}, 'Find'), result);
+  form.addEventListener('submit', async (event) => {
+    event.preventDefault();
+    const query = new URLSearchParams({ election: `${group}.${input.value.trim()}` });
+    setText(result, 'Asking …');
+    try {
+      const response = await fetchWithin(`/leader?${query}`);
+      setText(result, `${clockTime(Date.now())}: ${(await response.json()).message}`);
+    } catch {
+      setText(result, 'graft dashboard did not answer: try again');
+    }
+  });
+  return form;
+}
+
 class Stack {
   readonly element: Element;
   readonly #within = svg('path', { class: 'within' });
@@ -49,15 +78,17 @@ class Stack {
   readonly #lacking = svg('path', { class: 'lacking' });
   readonly #picture = svg('svg', { 'aria-hidden': 'true' }, this.#within, this.#surplus, this.#lacking);
   readonly #name = html('span', { class: 'member' });
+  readonly #shardNames = html('span', { class: 'shard-names' });
   readonly #count = html('b');
   readonly #gain = html('span', { class: 'gain' });
 
   constructor(kind: 'led' | 'leaderless') {
-    this.element = html('li', { class: `stack-${kind}` }, this.#picture, this.#count, ' ', this.#gain, ' ', this.#name);
+    const texts = [this.#count, ' ', this.#gain, ' ', this.#name, ' ', this.#shardNames];
+    this.element = html('li', { class: `stack-${kind}` }, this.#picture, ...texts);
   }
 
   show(
-    { member, led, share, gained, isDraining }: HolderView,
+    { member, led, share, gained, isDraining, shardNames = '' }: HolderView,
     { perSquare, rows }: { readonly perSquare: number; readonly rows: number },
   ): void {
     const [has, should] = [Math.ceil(led / perSquare), Math.ceil(share / perSquare)];
@@ -66,6 +97,7 @@ class Stack {
     this.#surplus.setAttribute('d', squaresPath(should, has));
     this.#lacking.setAttribute('d', squaresPath(has, should));
     setText(this.#name, isDraining === true ? `${member} (draining)` : member);
+    setText(this.#shardNames, shardNames);
     setText(this.#count, number(led));
     setText(this.#gain, gained === 0 ? '' : `${gained > 0 ? '+' : '−'}${number(Math.abs(gained))}`);
   }

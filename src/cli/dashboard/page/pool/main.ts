@@ -1,13 +1,10 @@
 // The page of graft dashboard --pool. Each snapshot contains everything, so the page is complete even if it missed some.
-import type { PoolSnapshot } from '../../page-protocol.js';
+import type { Greeting, PoolSnapshot } from '../../page-protocol.js';
 import { Connection } from '../connection.js';
 import { byId, html, KeyedRows, setText } from '../elements.js';
 import { SchedulesCard } from '../schedules-card.js';
 import { ChangeList } from '../summary.js';
 import { SpreadCard, StateList, showState } from './cards.js';
-
-/** How often the age of the last snapshot is checked. */
-const CHECK_EVERY_MS = 250;
 
 class PoolPage {
   readonly #connection = new Connection();
@@ -18,23 +15,19 @@ class PoolPage {
   readonly #elections = new StateList('elections');
   readonly #schedules = new SchedulesCard();
   readonly #changes = new ChangeList();
-  #checkedMs = 0;
 
   open(): void {
-    this.#connection.open<PoolSnapshot>({
-      greet: ({ cluster }) => setText(byId('cluster'), `pool ${cluster}`),
-      show: (snapshot) => this.#show(snapshot),
-    });
-    this.#watchAge(0);
+    this.#connection.open<PoolSnapshot>((snapshot, greeting) => this.#show(snapshot, greeting));
   }
 
-  #show(snapshot: PoolSnapshot): boolean {
+  #show(snapshot: PoolSnapshot, { cluster }: Greeting): boolean {
     const { headline, counts, troubles, spreads, hasVoters, keepers, elections } = snapshot;
+    setText(byId('cluster'), `pool ${cluster}`);
     showState(byId('headline'), headline);
     setText(byId('counts'), counts);
     this.#troubles.show(troubles, (text) => ({ element: html('li', { class: 'trouble' }, text) }));
     const groups = spreads.map(({ group }) => group);
-    const cards = this.#spreads.show(groups, () => new SpreadCard());
+    const cards = this.#spreads.show(groups, (group) => new SpreadCard(group));
     for (const [index, spread] of spreads.entries()) cards[index]?.show(spread);
     setText(byId('keepers-title'), hasVoters ? 'Voters' : 'Servers');
     this.#problems.show(snapshot.problems);
@@ -43,13 +36,6 @@ class PoolPage {
     this.#schedules.show(snapshot);
     this.#changes.show(snapshot);
     return headline.tone !== 'unseen';
-  }
-
-  #watchAge(atMs: number): void {
-    requestAnimationFrame((nextMs) => this.#watchAge(nextMs));
-    if (atMs - this.#checkedMs < CHECK_EVERY_MS) return;
-    this.#checkedMs = atMs;
-    this.#connection.showState();
   }
 }
 
