@@ -8,6 +8,9 @@ import { overloadPlot } from './pictures/overload.mjs';
 const USAGE = `npm run pictures -- failover
     Starts three nodes and the dashboard, kills the leader, and takes a screenshot.
 
+npm run pictures -- pool
+    Starts three voters, ten members and the dashboard, and takes a screenshot while the last member waits for its shards.
+
 npm run pictures -- kv|kv-node|overload [FILE]
     Plots the JSON that the benchmark of that name wrote (default .cache/bench/latest.json).
     kv plots the case "rates" of the benchmark kv, and kv-node its case "node".`;
@@ -31,6 +34,10 @@ try {
     ensureDependencies();
     const { failoverScreenshot } = await import('./pictures/failover.mjs');
     save('failover.png', await failoverScreenshot());
+  } else if (picture === 'pool' && args.length === 0) {
+    ensureDependencies();
+    const { poolScreenshot } = await import('./pictures/pool.mjs');
+    save('dashboard-pool.png', await poolScreenshot());
   } else if (PLOTS.has(picture) && args.length <= 1) {
     const file = args[0] ?? join(project, '.cache/bench/latest.json');
     const { name, draw } = PLOTS.get(picture);
