@@ -7,6 +7,7 @@
 import { GraftError } from '../../base/errors.js';
 import type { ClusterClient } from '../../client/index.js';
 import type { PoolOverview } from '../../pool/client/pool-overview.js';
+import { isShardOf } from '../../pool/client/spread-overview.js';
 import { parseGivenElection } from '../../pool/core/shard-names.js';
 import { pause } from '../../runtime/timeouts.js';
 import { isLoopback } from '../../transport/peers/addresses.js';
@@ -219,16 +220,18 @@ class PoolSource implements DashboardSource {
   /** Voters list only some of the shards of a large pool, so they are asked. Without voters, the overview has all. */
   async findLeader(name: string): Promise<string> {
     const election = parseGivenElection(name, 'the shard');
-    const listed = this.#overview.elections.find((each) => each.election === election);
+    const { elections, servers, spreads } = this.#overview;
+    if (this.#observation.snapshot.headline.tone === 'unseen') return 'the pool is unreachable: try again later';
+    if (!isShardOf(spreads, election)) return `there is no ${name}`;
+    const listed = elections.find((each) => each.election === election);
     const found =
-      this.#overview.servers === undefined
+      servers === undefined
         ? await this.#query.lookUp(election)
         : listed?.leader && { member: listed.leader, term: listed.term };
     return found ? `${name} was led by ${found.member}, term ${found.term}` : `${name} had no known leader`;
   }
 
   recordOutage(reason: string): void {
-    this.#overview = { ...this.#overview, elections: [] };
     this.#observation.recordOutage(reason, Date.now());
   }
 

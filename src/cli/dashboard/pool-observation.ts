@@ -9,8 +9,8 @@ import { SHOWN_AS } from '../text/verdict-text.js';
 import type { PastChange, PoolRow, PoolSnapshot, SpreadView, StateView } from './page-protocol.js';
 
 const MAX_CHANGES = 100;
-/** A larger group has too many shards to read. */
-const MAX_NAMED_SHARDS = 100;
+/** A group whose names are longer in all is too much to read. This allows 100 numbered shards. */
+const MAX_NAMES_LENGTH = 400;
 const KINDS = { good: 'state', warn: 'trouble', bad: 'silent', unseen: 'obstacle' } as const;
 
 /** The latest overview of a pool, and the changes that led to it. */
@@ -61,8 +61,10 @@ export class PoolObservation {
       return;
     }
     if (this.#obstacle !== undefined) this.#note([{ atMs, kind: 'troubleOver', text: 'reachable again' }]);
-    for (const rowsOf of [backendRows, electionRows])
-      this.#note(changesIn(rowsOf(this.#overview), rowsOf(overview), atMs));
+    this.#note(changesIn(backendRows(this.#overview), backendRows(overview), atMs));
+    // The shards of a group that has just gone may still be listed.
+    const spreads = [...this.#overview.spreads, ...overview.spreads];
+    this.#note(changesIn(electionRows(this.#overview), electionRows({ ...overview, spreads }), atMs));
     this.#note(changesIn(alarmRows(this.#overview), alarmRows(overview), atMs));
     this.#takeSpreads(overview.spreads, atMs);
     this.#overview = overview;
@@ -173,9 +175,9 @@ function alarmRows(overview: PoolOverview): readonly PoolRow[] {
   const rows = failed.map(
     ({ election }): PoolRow => ({ name: election, tone: 'warn', text: 'has failed', detail: '' }),
   );
-  const orphaned = (overview.orphaned ?? []).map(
-    (name): PoolRow => ({ name, tone: 'bad', text: 'has no candidate', detail: '' }),
-  );
+  const orphaned = poolVerdict(overview)
+    .findings.filter(({ code }) => code === 'noCandidate')
+    .map(({ subject: name }): PoolRow => ({ name, tone: 'bad', text: 'has no candidate', detail: '' }));
   const members: StateView =
     overview.memberCount === 0 ? { tone: 'bad', text: 'has no members' } : { tone: 'good', text: 'has members again' };
   return [{ name: 'the pool', ...members, detail: '' }, ...rows, ...orphaned, ...drainingRows(overview)];
@@ -241,13 +243,15 @@ class ShardMoves {
     const spread = this.#spread;
     const { group, shards, leaderless } = spread;
     const before = atMs < this.#endedMs + SHOWN_FOR_MS ? this.#before : spread;
-    const listed = shards > MAX_NAMED_SHARDS ? [] : elections.filter(({ election }) => isShardOf([spread], election));
+    const all = shards > MAX_NAMES_LENGTH ? [] : elections.filter(({ election }) => isShardOf([spread], election));
+    const nameOf = ({ election }: (typeof all)[number]): string => election.slice(group.length + 1);
+    const listed = all.map(nameOf).join(', ').length > MAX_NAMES_LENGTH ? [] : all;
     const holders = spread.holders.map((holder) => ({
       ...holder,
       gained: holder.led - ledIn(before, holder.session),
       shardNames: listed
         .filter(({ session }) => session === holder.session)
-        .map(({ election }) => election.slice(group.length + 1))
+        .map(nameOf)
         .join(', '),
     }));
     const tone = isEven(spread) ? 'good' : atMs >= this.#allLedMs + ALARM_AFTER_MS ? 'bad' : 'warn';

@@ -65,7 +65,8 @@ export function poolVerdict(
   ]);
   const lacksVoterSet = overview.voters.length > 0 && !hasVoterSet(overview.voters);
   const [worst] = verdict.findings;
-  const healthy = spreads.length > 0 ? 'All shards are led, evenly' : 'All elections are led';
+  const allLed = spreads.length > 0 ? 'All shards are led, evenly' : 'All elections are led';
+  const healthy = overview.electionCount === 0 ? 'The pool has no elections' : allLed;
   return { ...verdict, headline: worst === undefined ? healthy : HEADLINES[lacksVoterSet ? 'noQuorum' : worst.code] };
 }
 

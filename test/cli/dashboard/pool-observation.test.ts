@@ -80,3 +80,37 @@ test('a stack has 250 squares at most, in rows of ten from below', () => {
   expect([1, 250, 251, 1_000, 1_000_000].map(shardsPerSquare)).toEqual([1, 1, 2, 5, 5_000]);
   expect([squaresPath(9, 11), squaresPath(5, 3)]).toEqual(['M91 -9h8v8h-8zM1 -19h8v8h-8z', '']);
 });
+
+const ledByM1 = (names: readonly string[]) =>
+  names.map((election) => ({ election, leader: 'm1', session: 1, term: 7 }));
+const ALL_SHARDS = Array.from({ length: 90 }, (_, shard) => `shard.${shard}`);
+
+test.each([
+  [0, []],
+  [1, [expect.stringMatching(/^shard\.0, .* has no candidate$/)]],
+])('with %i members, orphaned shards do not flood the history', (memberCount, expected) => {
+  const seen = new PoolObservation(look([90]), 0);
+  seen.take({ ...look([90]), memberCount, spreads: [], orphaned: ALL_SHARDS }, 1);
+  expect(texts(seen).filter((text) => text.includes('candidate'))).toEqual(expected);
+});
+
+test('shards that are still listed when their group has gone do not enter the history as elections', () => {
+  const seen = new PoolObservation(look([90]), 0);
+  for (const atMs of [1, 2]) seen.take({ ...look([90]), spreads: [], elections: ledByM1(ALL_SHARDS) }, atMs);
+  expect(texts(seen).filter((text) => text.includes('is led by'))).toEqual([]);
+});
+
+test('members without any election are not called led', () => {
+  const seen = new PoolObservation({ ...look([90]), spreads: [], electionCount: 0 }, 0);
+  expect(seen.snapshot.headline.text).toBe('The pool has no elections');
+});
+
+test('shards are listed by name only while their names are short enough to read', () => {
+  const namesOf = (names: readonly string[]) => {
+    const spreads = look([names.length]).spreads.map((spread) => ({ ...spread, shards: names.length, isNamed: true }));
+    const elections = ledByM1(names.map((name) => `shard.${name}`));
+    return new PoolObservation({ ...look([90]), spreads, elections }, 0).snapshot.spreads[0].holders[0].shardNames;
+  };
+  expect(namesOf(['acme', 'globex'])).toBe('acme, globex');
+  expect(namesOf(Array.from({ length: 100 }, (_, at) => `customer-${at}-example-com`))).toBe('');
+});

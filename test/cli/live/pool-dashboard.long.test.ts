@@ -143,6 +143,8 @@ test('1,000 shards: a tenth copy gets its share, a voter is lost and replaced, a
   await shows(visit, '#headline', /^Unreachable$/);
   await shows(visit, '#counts', /^0 of 3 voters answer$/);
   await shows(visit, '#keepers', /^(v\d does not answer ){3}$/);
+  await find(visit, '7');
+  await shows(visit, 'output', /the pool is unreachable/);
   expect(visit.complaints).toEqual([]);
   expect(await dashboard.end('SIGINT')).toBe(0);
   await shows(visit, '#sight', /no connection/);
@@ -206,7 +208,9 @@ test.each(['voters', ...BUCKET_BACKENDS])(
     await find(visit, `${owned[1][0]}`);
     await shows(visit, 'output', new RegExp(`shard\\.${owned[1][0]} was led by b, term \\d+$`));
     await find(visit, '<i>12</i>');
-    await shows(visit, 'output', /shard\.<i>12<\/i> had no known leader/);
+    await shows(visit, 'output', /there is no shard\.<i>12<\/i>$/);
+    await find(visit, `shard.${owned[0][0]}`);
+    await shows(visit, 'output', /was led by a, term/);
     await find(visit, 'a b');
     await shows(visit, 'output', /"shard\.a b"/);
 

@@ -117,16 +117,18 @@ export function listed(words: readonly string[]): string {
 
 const MAX_LABEL = 16;
 
-/** Shortens long ids to the first part in which they all differ. If there is no such part, they stay whole. */
+/** Shortens long ids to their end, or else to the first part in which they all differ. If there is none, they stay whole. */
 export function shortIds(ids: readonly string[]): readonly string[] {
-  for (let start = 0; ids.some(({ length }) => length > start); start++) {
+  for (let start = -1; ids.some(({ length }) => length > start); start++) {
     const labels = ids.map((id) => (id.length > MAX_LABEL ? shortened(id, start) : id));
     if (new Set(labels).size === new Set(ids).size) return labels;
   }
   return ids;
 }
 
+/** A `start` of -1 keeps the end. */
 function shortened(id: string, start: number): string {
+  if (start < 0) return `…${id.slice(1 - MAX_LABEL)}`;
   const rest = start === 0 ? id : `…${id.slice(start)}`;
   return rest.length > MAX_LABEL ? `${rest.slice(0, MAX_LABEL - 1)}…` : rest;
 }

@@ -59,7 +59,8 @@ function shardSearch(group: string): Element {
   const form = html('form', { class: 'shard-search' }, label, html('button', {}, 'Find'), result);
   form.addEventListener('submit', async (event) => {
     event.preventDefault();
-    const query = new URLSearchParams({ election: `${group}.${input.value.trim()}` });
+    const typed = input.value.trim();
+    const query = new URLSearchParams({ election: typed.startsWith(`${group}.`) ? typed : `${group}.${typed}` });
     setText(result, 'Asking …');
     try {
       const response = await fetchWithin(`/leader?${query}`);
