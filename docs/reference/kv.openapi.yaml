@@ -284,7 +284,7 @@ components:
       description: The first part of a write id. In a cluster with write ids, the response to every request that was carried out has it.
       schema: { type: string, pattern: '^[0-9]+$' }
     Leader:
-      description: 1 if the node leads, and otherwise 0. It is only a hint, which the response to every request that was carried out has from release 1.2 on.
+      description: 1 if the node leads, and otherwise 0. It is only a hint. The response to every request that was carried out has it.
       schema: { type: string, enum: ["0", "1"] }
     MapVersion:
       description: The version of the map at this read, for since.

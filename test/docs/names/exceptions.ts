@@ -37,7 +37,7 @@ const BY_ORIGIN = {
     systemClock warmUp`,
   'mistakes that are refused': '--write-ids demoted grantVotes onStateChange',
   'ours, in input or output that has no public type':
-    'CRON_TZ GraftPoolSchedule GraftWarning TZ blocked current err graft_keys graft_messages manual ok periods reigns rejects ttl unknown yes',
+    'CRON_TZ GraftPoolSchedule GraftWarning TZ blocked current err graft_keys graft_messages manual ok rejects ttl unknown yes',
 };
 
 export const EXCEPTIONS: readonly string[] = Object.values(BY_ORIGIN).join(' ').split(/\s+/);
