@@ -4,8 +4,8 @@ import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
 
 export const VOTERS = ['a', 'b', 'c'];
 
-/** Under these a busy machine changes no leader by itself. */
-export const STEADY = { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 1_500, heartbeatIntervalMs: 150 };
+/** Under these a busy machine changes no leader by itself. With equal timeouts, two voters could keep splitting the vote. */
+export const STEADY = { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 1_800, heartbeatIntervalMs: 150 };
 
 /** For a status that ends as soon as all voters have answered. The default of a second is short for a busy machine. */
 export const PATIENT = { limitMs: 30_000 };

@@ -15,7 +15,7 @@ vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 
 const VOTERS = ['a', 'b', 'c'];
 /** Timings with which a busy machine causes no change of leader. */
-const STEADY = '--election-timeout-min 1500ms --election-timeout-max 1500ms --heartbeat-interval 150ms'.split(' ');
+const STEADY = '--election-timeout-min 1500ms --election-timeout-max 1800ms --heartbeat-interval 150ms'.split(' ');
 const LIMIT = { timeout: 30_000, interval: 100 };
 /** After its first poll, this dashboard's pages keep showing a leader that has gone. */
 const OUT_OF_DATE = ['--interval', '600s'];

@@ -20,7 +20,7 @@ const STEADY = [
   '--election-timeout-min',
   '1500ms',
   '--election-timeout-max',
-  '1500ms',
+  '1800ms',
   '--heartbeat-interval',
   '150ms',
 ];

@@ -24,7 +24,7 @@ afterAll(async () => {
 
 const LIMIT = { timeout: 30_000, interval: 50 };
 /** Timings with which a busy machine causes no change of leader. */
-const STEADY = ['--election-timeout-min', '3s', '--election-timeout-max', '3s', '--heartbeat-interval', '300ms'];
+const STEADY = ['--election-timeout-min', '3s', '--election-timeout-max', '3.3s', '--heartbeat-interval', '300ms'];
 
 function start(id: string, cluster: string, program: readonly string[], more: readonly string[] = []) {
   const node = ['--cluster', cluster, '--voters', 'a,b', '--id', id, '--log', join(folder, `${cluster}-${id}.json`)];

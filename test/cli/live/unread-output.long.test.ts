@@ -27,7 +27,7 @@ afterAll(async () => {
 
 const LIMIT = { timeout: 30_000, interval: 20 };
 /** Timings with which a busy machine causes no change of leader. */
-const STEADY = ['--election-timeout-min', '3s', '--election-timeout-max', '3s', '--heartbeat-interval', '300ms'];
+const STEADY = ['--election-timeout-min', '3s', '--election-timeout-max', '3.3s', '--heartbeat-interval', '300ms'];
 
 /**
  * Returns the arguments of a node whose program writes to a file when it starts, when it is asked to end, and when it

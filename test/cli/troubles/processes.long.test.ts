@@ -31,7 +31,7 @@ const script = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 
 /** Timings under which a busy machine changes no leader by itself. A new leader comes sooner than with `relaxed`. */
 const STEADY = [
-  ...['--election-timeout-min', '1500ms', '--election-timeout-max', '1500ms'],
+  ...['--election-timeout-min', '1500ms', '--election-timeout-max', '1800ms'],
   ...['--heartbeat-interval', '150ms', '--warn-before', '280ms'],
 ];
 
