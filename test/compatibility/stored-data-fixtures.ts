@@ -80,18 +80,14 @@ export function afterRestore(entries) {
   return entries.map((entry) => ({ ...entry, version: expect.toSatisfy((version) => version > lastVersion(entries)) }));
 }
 
-const LOADED_AT_MS = performance.now();
-
 /**
  * The first command after a start may move the stored deadlines by up to a minute (rule 49, expiry). If the leader changes
  * afterwards, as when a group is balanced, they move again by the delay with which the new one applied that command.
- * Together, those delays cannot exceed the time that the tests have run.
  */
 export function afterStart(entries) {
   return entries.map((entry) => {
     if (entry.expiresAtMs === undefined) return entry;
-    const latestMs = () => entry.expiresAtMs + 60_000 + (performance.now() - LOADED_AT_MS);
-    const isInRange = (ms: number): boolean => ms >= entry.expiresAtMs && ms <= latestMs();
+    const isInRange = (ms: number): boolean => ms >= entry.expiresAtMs && ms <= entry.expiresAtMs + 60_000 + 5_000;
     return { ...entry, expiresAtMs: expect.toSatisfy(isInRange) };
   });
 }
