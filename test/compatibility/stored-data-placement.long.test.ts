@@ -39,8 +39,6 @@ function startHost(server: NatsServer, files: UnpackedSample, id: string, voters
     // Twelve hosts share this event loop.
     timings: { electionTimeoutMinMs: 1_000, electionTimeoutMaxMs: 1_500, heartbeatIntervalMs: 200 },
     timeoutMs: EVENTUALLY.timeout,
-    // A host that starts late would take over groups, and move their deadlines by its delay (rule 49, expiry).
-    balance: false,
   });
 }
 
