@@ -355,6 +355,7 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     if (this.#phase === 'stopped') return;
     switch (effect.kind) {
       case 'write':
+        parts.proposals.date.storing(effect.records);
         this.#writes.write(effect.write, effect.records);
         return;
       case 'sendLog': {

@@ -82,7 +82,7 @@ export function afterRestore(entries) {
 
 /**
  * The first command after a start may move the stored deadlines by up to a minute (rule 49, expiry). If the leader changes
- * afterwards, as when a group is balanced, they move again by the delay with which the new one applied that command.
+ * afterwards, as when a group is balanced, they move again by up to the time until the new one has applied that command.
  */
 export function afterStart(entries) {
   return entries.map((entry) => {

@@ -20,8 +20,27 @@ interface Scene {
   restart(at: number): Promise<void>;
 }
 
+/** The followers receive a write, but nobody learns that it is committed until the network has returned. */
+async function interruptWrite(cluster: Cluster, leader: Member): Promise<void> {
+  await cluster.run(1_000);
+  const stopDropping = cluster.drop(({ to }) => to === leader);
+  leader.map.set('pending', true).catch(() => undefined);
+  await cluster.run(500);
+  const heal = cluster.drop(() => true);
+  stopDropping();
+  await cluster.run(QUIET_MS);
+  heal();
+  await cluster.until(() => cluster.hasLeader && cluster.leader.map.peek('pending') === true);
+}
+
 const STORIES: Record<string, (scene: Scene) => Promise<unknown>> = {
   'a transfer': ({ cluster }) => cluster.run(QUIET_MS),
+  'a late write, and writes at once': async ({ cluster, members: [, , c] }) => {
+    await cluster.run(QUIET_MS);
+    await cluster.write('late');
+    await cluster.elect(c);
+    await cluster.write('first');
+  },
   'its restart': async ({ cluster, restart }) => {
     await cluster.run(QUIET_MS);
     await restart(2);
@@ -44,6 +63,13 @@ const STORIES: Record<string, (scene: Scene) => Promise<unknown>> = {
     await cluster.write('earlier');
     await cluster.elect(a);
     await cluster.run(QUIET_MS);
+  },
+  'an outage that has interrupted its write': async ({ cluster, members: [, , c] }) => {
+    await cluster.elect(c);
+    await interruptWrite(cluster, c);
+  },
+  "an outage that has interrupted another leader's write": async ({ cluster, members: [a] }) => {
+    await interruptWrite(cluster, a);
   },
 };
 
@@ -81,6 +107,7 @@ test.each([
   [45_000, 'a transfer', 0],
   [HOUR_MS, 'a transfer', 0],
   [-HOUR_MS, 'a transfer', 2],
+  [0, 'a late write, and writes at once', 0],
   [0, 'its restart', 0],
   [HOUR_MS, 'its restart', 0],
   [0, 'a restart of all', 60],
@@ -88,6 +115,10 @@ test.each([
   [0, 'a partition in which it missed the last write', 0],
   [HOUR_MS, 'a partition in which it missed the last write', 0],
   [HOUR_MS, 'an earlier term of its own', 10],
+  [0, 'an outage that has interrupted its write', 0],
+  [HOUR_MS, 'an outage that has interrupted its write', 10],
+  [0, "an outage that has interrupted another leader's write", 0],
+  [HOUR_MS, "an outage that has interrupted another leader's write", 0],
 ])(
   'a replica whose date is wrong by %i ms leads after %s: a lock lasts at most %i s longer',
   async (errorMs, story, most) => {
@@ -105,6 +136,20 @@ test("mutant: if a new leader's date counts as it is, a held lock expires", asyn
 test('mutant: if a replayed command counts as recent, the quiet time is added to the lifetime', async () => {
   vi.spyOn(LeaderDate.prototype, 'isRecent').mockReturnValue(true);
   expect(await extraSeconds(0, 'a restart of all')).toBeGreaterThan(90);
+});
+
+test('mutant: if a command counts from when it is applied, an outage is added to the lifetime', async () => {
+  const { applied } = LeaderDate.prototype;
+  vi.spyOn(LeaderDate.prototype, 'applied').mockImplementation(function (isOwn) {
+    this.storing([{ kind: 'entry', payload: Uint8Array.of(1) }]);
+    applied.call(this, isOwn);
+  });
+  expect(await extraSeconds(0, "an outage that has interrupted another leader's write")).toBeGreaterThan(90);
+});
+
+test('mutant: if a command counts from before it was stored, a held lock expires', async () => {
+  vi.spyOn(LeaderDate.prototype, 'storing').mockReturnValue();
+  expect(await extraSeconds(0, 'a late write, and writes at once')).toBeLessThan(-90);
 });
 
 test('mutant: without a probe, a restarted replica takes a wrong date for quiet time', async () => {

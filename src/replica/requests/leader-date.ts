@@ -1,4 +1,5 @@
 import { type Clock, calendarMs, dateAndSteps } from '../../runtime/clock.js';
+import type { LogRecord } from '../core/replication/log.js';
 import type { ReplicatedState } from '../machine/replicated-state.js';
 
 export type LogTime = Pick<ReplicatedState<unknown, unknown>, 'timeMs' | 'hasFoundingVersion' | 'isMap'>;
@@ -22,8 +23,8 @@ export const MAX_LATENESS_MS = 60_000;
 /** The last command that this replica has applied. */
 interface LastCommand {
   readonly timeMs: number;
-  /** By the monotonic clock. */
-  readonly appliedAtMs: number;
+  /** It was in this replica's log by then, on the monotonic clock. */
+  readonly storedAtMs: number;
   /** False if it may have been written long before, as in a replay. */
   readonly isRecent: boolean;
 }
@@ -43,6 +44,8 @@ export class LeaderDate {
   /** When the step that is being withheld was first seen, by the monotonic clock. */
   #withheldSinceMs: number | undefined;
   #last: LastCommand | undefined;
+  /** When the log last grew by commands, or was opened. An outage can separate that from the time when they are applied. */
+  #storedAtMs: number;
   /** Whether this replica has applied a recent command of the present leader, so that the later ones are recent too. */
   #hasCaughtUp = false;
   #hasAppended = false;
@@ -50,6 +53,7 @@ export class LeaderDate {
   constructor(clock: Clock, log: LogTime) {
     this.#clock = clock;
     this.#log = log;
+    this.#storedAtMs = clock.nowMs();
   }
 
   /** A new leader begins with the date that its system has, like a new process. */
@@ -60,11 +64,17 @@ export class LeaderDate {
     this.#withheldSinceMs = undefined;
   }
 
+  /** Called when a write to the log begins. The first entry of a term has no payload. */
+  storing(records: readonly LogRecord[]): void {
+    const hasCommands = records.some((record) => record.kind === 'entry' && record.payload.length > 0);
+    if (hasCommands) this.#storedAtMs = this.#clock.nowMs();
+  }
+
   /** Called after each entry with commands. */
   applied(isOwn: boolean): void {
     if (!this.#log.isMap) return;
     this.#hasCaughtUp ||= this.isRecent(isOwn);
-    this.#last = { timeMs: this.#log.timeMs, appliedAtMs: this.#clock.nowMs(), isRecent: this.#hasCaughtUp };
+    this.#last = { timeMs: this.#log.timeMs, storedAtMs: this.#storedAtMs, isRecent: this.#hasCaughtUp };
   }
 
   next(): DateStamp {
@@ -86,7 +96,7 @@ export class LeaderDate {
   /** Makes a leader's first commands bring deadlines closer by the time that has passed since the last, by the monotonic clock. */
   protected continueLog({ dateMs, stepMs, stepsMs }: DateStamp): DateStamp {
     const last = this.#last;
-    const countedMs = last === undefined ? 0 : Math.floor(last.timeMs + this.#clock.nowMs() - last.appliedAtMs);
+    const countedMs = last === undefined ? 0 : Math.floor(last.timeMs + this.#clock.nowMs() - last.storedAtMs);
     const continuedMs = Math.max(countedMs, this.#log.timeMs);
     if (dateMs <= continuedMs) return { dateMs: continuedMs, stepMs: 0, stepsMs };
     // After a replay, the difference includes the time for which the map was quiet or down.

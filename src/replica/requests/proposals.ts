@@ -10,6 +10,7 @@ import type { LinkSender, ProbeKind } from '../limits/link-window.js';
 import type { AppliedProposal, ProposalOutcome } from '../machine/replicated-state.js';
 import { bytesOf, COMMAND_FRAME_BYTES } from '../wire/codec.js';
 import { Callers } from './callers.js';
+import type { LeaderDate } from './leader-date.js';
 import { type Delivery, forwardToLeader, LeaderRequests } from './leader-requests.js';
 import { type AppenderDeps, ProposalAppender } from './proposal-appender.js';
 import { ProposalPacer } from './proposal-pacer.js';
@@ -56,6 +57,7 @@ const MAX_BATCH_BYTES = 32 * 1_024 + MAX_BATCH_COMMANDS * COMMAND_FRAME_BYTES;
  */
 export class Proposals<Result> implements LinkSender {
   readonly pacer: ProposalPacer;
+  readonly date: LeaderDate;
   readonly #deps: ProposalDeps;
   readonly #requests: LeaderRequests<OwnProposal<Result>, ProposalOutcome<Result>>;
   readonly #appender: ProposalAppender;
@@ -81,6 +83,7 @@ export class Proposals<Result> implements LinkSender {
     this.pacer = new ProposalPacer(deps, () => this.#flush());
     this.#waiting = new WaitingBatches(deps, () => this.pacer.hurry());
     this.#appender = new ProposalAppender(deps);
+    this.date = this.#appender.date;
     this.#requests = new LeaderRequests(deps, {
       name: 'proposal',
       retryAfterMs: RETRY_AFTER_MS,
@@ -145,7 +148,7 @@ export class Proposals<Result> implements LinkSender {
   applied({ id, outcome }: AppliedProposal<Result>): void {
     const { backpressure, origin } = this.#deps;
     if (outcome !== 'unknown') backpressure.window.cost.applied(outcome.length);
-    this.#appender.date.applied(id.origin === origin);
+    this.date.applied(id.origin === origin);
     this.#requests.settle(id, outcome);
     if (id.origin !== origin) return;
     backpressure.window.releaseAbandoned(id.serial);
@@ -205,7 +208,7 @@ export class Proposals<Result> implements LinkSender {
   /** Retries after the current step of the loop, since the appender has to see the result of its own input at once. */
   leaderChanged(): void {
     const { leader, state } = this.#deps.group.elector;
-    this.#appender.date.leaderChanged(leader !== undefined && state !== 'LEADER');
+    this.date.leaderChanged(leader !== undefined && state !== 'LEADER');
     this.#deps.backpressure.unapplied.release(Number.POSITIVE_INFINITY);
     this.#deps.backpressure.window.releaseAbandoned(Number.POSITIVE_INFINITY);
     this.#queued = undefined;
