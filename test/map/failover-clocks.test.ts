@@ -2,7 +2,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { DateProbe } from '../../src/map/date-probe.js';
 import { LeaderDate } from '../../src/replica/requests/leader-date.js';
-import { Cluster, type Member } from '../replica/members/cluster.js';
+import { Cluster, isLog, type Member } from '../replica/members/cluster.js';
 import { clockWithWrongDate } from '../support/settable-clock.js';
 
 const TTL_MS = 200_000;
@@ -18,6 +18,8 @@ interface Scene {
   readonly members: Member[];
   /** Restarts the member at this position. */
   restart(at: number): Promise<void>;
+  /** Takes the lock again, with a whole lifetime. */
+  lock(): Promise<void>;
 }
 
 /** The followers receive a write, but nobody learns that it is committed until the network has returned. */
@@ -31,6 +33,15 @@ async function interruptWrite(cluster: Cluster, leader: Member): Promise<void> {
   await cluster.run(QUIET_MS);
   heal();
   await cluster.until(() => cluster.hasLeader && cluster.leader.map.peek('pending') === true);
+}
+
+/** Leaves `a` leading without the lock. If the date of `c` is ahead, the log's time has stalled for as long, up to 50 s. */
+async function stallLogTime({ cluster, members: [a, , c] }: Scene): Promise<void> {
+  await cluster.elect(c);
+  await cluster.settled(c.map.delete('lock'));
+  await cluster.elect(a);
+  await cluster.write('first');
+  await cluster.run(50_000);
 }
 
 const STORIES: Record<string, (scene: Scene) => Promise<unknown>> = {
@@ -57,6 +68,34 @@ const STORIES: Record<string, (scene: Scene) => Promise<unknown>> = {
     await cluster.run(QUIET_MS);
     heal();
     await cluster.run(5_000);
+  },
+  'a snapshot with the lock, and writes at once': async (scene) => {
+    const { cluster, members, lock } = scene;
+    const [a, , c] = members;
+    await stallLogTime(scene);
+    const heal = cluster.cutOff(c);
+    await lock();
+    for (let count = 0; count < 40; count++) await cluster.settled(a.map.set('large', 'x'.repeat(100_000)));
+    await cluster.run(3_000);
+    const parts = cluster.record(({ message }) => message.kind === 'snapshotPart');
+    heal();
+    await cluster.run(8_000);
+    expect(parts).not.toHaveLength(0);
+    await cluster.elect(c);
+    await cluster.write('next');
+  },
+  'a crash, and writes before it has applied the lock': async (scene) => {
+    const { cluster, members, lock } = scene;
+    const [a, b, c] = members;
+    await stallLogTime(scene);
+    const { lastIndex } = c.status;
+    cluster.drop(({ from, to }) => from === a && (to === b || c.status.lastIndex > lastIndex));
+    await lock();
+    a.kill();
+    cluster.delay(isLog, 50);
+    await cluster.until(() => c.isLeader);
+    expect(c.map.peek('lock')).toBeUndefined();
+    await cluster.write('next');
   },
   'an earlier term of its own': async ({ cluster, members: [a, , c] }) => {
     await cluster.elect(c);
@@ -86,15 +125,23 @@ async function extraSeconds(errorMs: number, story: string): Promise<number> {
       setTimer: (delayMs, callback) => base().setTimer(delayMs, callback),
       afterPendingInput: (callback) => base().afterPendingInput(callback),
     };
-    return { timings, clock: clockWithWrongDate(timers, id === 'c' ? errorMs : 0).clock };
+    return {
+      timings,
+      snapshotAfterBytes: 1,
+      clock: clockWithWrongDate(timers, id === 'c' ? errorMs : 0).clock,
+    };
   };
   const members = await cluster.found('abc', optionsOf);
   const restart = async (at: number) => {
     members[at] = await cluster.restart(members[at]);
   };
-  const dueMs = cluster.clock.nowMs() + TTL_MS;
-  await cluster.settled(members[0].map.set('lock', 'held', { ttlMs: TTL_MS }));
-  await STORIES[story]({ cluster, members, restart });
+  let dueMs = 0;
+  const lock = async () => {
+    dueMs = cluster.clock.nowMs() + TTL_MS;
+    await cluster.settled(members[0].map.set('lock', 'held', { ttlMs: TTL_MS }));
+  };
+  await lock();
+  await STORIES[story]({ cluster, members, restart, lock });
   await cluster.elect(members[2]);
   expect(members[2].isLeader).toBe(true);
   const isOver = () => members[1].map.peek('lock') === undefined || cluster.clock.nowMs() > dueMs + QUIET_MS;
@@ -114,6 +161,11 @@ test.each([
   [45_000, 'a restart of all', 60],
   [0, 'a partition in which it missed the last write', 0],
   [HOUR_MS, 'a partition in which it missed the last write', 0],
+  [0, 'a snapshot with the lock, and writes at once', 10],
+  [45_000, 'a snapshot with the lock, and writes at once', 10],
+  [HOUR_MS, 'a snapshot with the lock, and writes at once', 60],
+  [0, 'a crash, and writes before it has applied the lock', 10],
+  [45_000, 'a crash, and writes before it has applied the lock', 10],
   [HOUR_MS, 'an earlier term of its own', 10],
   [0, 'an outage that has interrupted its write', 0],
   [HOUR_MS, 'an outage that has interrupted its write', 10],
@@ -150,6 +202,14 @@ test('mutant: if a command counts from when it is applied, an outage is added to
 test('mutant: if a command counts from before it was stored, a held lock expires', async () => {
   vi.spyOn(LeaderDate.prototype, 'storing').mockReturnValue();
   expect(await extraSeconds(0, 'a late write, and writes at once')).toBeLessThan(-90);
+});
+
+test('mutant: if a snapshot does not count as stored commands, a held lock expires', async () => {
+  const { storing } = LeaderDate.prototype;
+  vi.spyOn(LeaderDate.prototype, 'storing').mockImplementation(function (records) {
+    if (!records.some(({ kind }) => kind === 'restart')) storing.call(this, records);
+  });
+  expect(await extraSeconds(45_000, 'a snapshot with the lock, and writes at once')).toBeLessThan(-40);
 });
 
 test('mutant: without a probe, a restarted replica takes a wrong date for quiet time', async () => {

@@ -1,6 +1,7 @@
 // Rule 49, expiry: the conditions of `LeaderDate`, each with a mutant. map/clock-steps.test.ts has whole clusters.
 import { expect, test } from 'vitest';
 import { LeaderDate } from '../../src/replica/requests/leader-date.js';
+import { encodeMachineVersion } from '../../src/replica/wire/codec.js';
 import { SimulatedClock } from '../../src/testing/index.js';
 import { clockWithWrongDate } from '../support/settable-clock.js';
 
@@ -22,7 +23,7 @@ function leaderWith(log, errorMs = 0) {
       step: Math.round(stamp.stepMs / HOUR_MS),
     };
   }
-  return { date, append };
+  return { base, date, append };
 }
 
 test.each([
@@ -62,4 +63,15 @@ test.each([
   await append(0);
   Object.assign(date, mutation).leaderChanged();
   expect(await append(0)).toEqual({ error, step: 0 });
+});
+
+test.each([
+  ['the first entry of a term', new Uint8Array(), 0],
+  ['an entry that raises the machine version', encodeMachineVersion(4), 0],
+  ['commands with an old timestamp', Uint8Array.of(1), 30_000],
+])('a new leader of a quiet map that has just stored %s', async (_entry, payload, stepMs) => {
+  const { base, date } = leaderWith({ isMap: true, hasFoundingVersion: true });
+  await base.advance(30_000);
+  date.storing([{ kind: 'entry', term: 1, index: 1, payload }]);
+  expect(date.next().stepMs).toBe(stepMs);
 });

@@ -1,6 +1,7 @@
 import { type Clock, calendarMs, dateAndSteps } from '../../runtime/clock.js';
 import type { LogRecord } from '../core/replication/log.js';
 import type { ReplicatedState } from '../machine/replicated-state.js';
+import { machineVersionIn } from '../wire/codec.js';
 
 export type LogTime = Pick<ReplicatedState<unknown, unknown>, 'timeMs' | 'hasFoundingVersion' | 'isMap'>;
 
@@ -20,13 +21,10 @@ const MAX_SKEW_MS = 1_000;
 /** By how much a failover may lengthen the life of a key. */
 export const MAX_LATENESS_MS = 60_000;
 
-/** The last command that this replica has applied. */
-interface LastCommand {
-  readonly timeMs: number;
-  /** It was in this replica's log by then, on the monotonic clock. */
-  readonly storedAtMs: number;
-  /** False if it may have been written long before, as in a replay. */
-  readonly isRecent: boolean;
+/** Whether the record brings commands that can move the log's time. A log restarts after a snapshot from the leader. */
+function bringsCommands(record: LogRecord): boolean {
+  if (record.kind !== 'entry') return record.kind === 'restart';
+  return record.payload.length > 0 && machineVersionIn(record.payload) === undefined;
 }
 
 /**
@@ -43,9 +41,10 @@ export class LeaderDate {
   #believedStepsMs = 0;
   /** When the step that is being withheld was first seen, by the monotonic clock. */
   #withheldSinceMs: number | undefined;
-  #last: LastCommand | undefined;
-  /** When the log last grew by commands, or was opened. An outage can separate that from the time when they are applied. */
+  /** When the log last got commands, or was opened, by the monotonic clock. All its commands were written by then. */
   #storedAtMs: number;
+  /** False if the last command may have been written long before, as in a replay. */
+  #isLastRecent = false;
   /** Whether this replica has applied a recent command of the present leader, so that the later ones are recent too. */
   #hasCaughtUp = false;
   #hasAppended = false;
@@ -64,17 +63,18 @@ export class LeaderDate {
     this.#withheldSinceMs = undefined;
   }
 
-  /** Called when a write to the log begins. The first entry of a term has no payload. */
+  /** Called when a write to the log begins. An outage can separate that from the time when its commands are applied. */
   storing(records: readonly LogRecord[]): void {
-    const hasCommands = records.some((record) => record.kind === 'entry' && record.payload.length > 0);
-    if (hasCommands) this.#storedAtMs = this.#clock.nowMs();
+    if (!records.some(bringsCommands)) return;
+    this.#storedAtMs = this.#clock.nowMs();
+    this.#isLastRecent = this.#hasCaughtUp;
   }
 
   /** Called after each entry with commands. */
   applied(isOwn: boolean): void {
     if (!this.#log.isMap) return;
     this.#hasCaughtUp ||= this.isRecent(isOwn);
-    this.#last = { timeMs: this.#log.timeMs, storedAtMs: this.#storedAtMs, isRecent: this.#hasCaughtUp };
+    this.#isLastRecent = this.#hasCaughtUp;
   }
 
   next(): DateStamp {
@@ -95,12 +95,10 @@ export class LeaderDate {
 
   /** Makes a leader's first commands bring deadlines closer by the time that has passed since the last, by the monotonic clock. */
   protected continueLog({ dateMs, stepMs, stepsMs }: DateStamp): DateStamp {
-    const last = this.#last;
-    const countedMs = last === undefined ? 0 : Math.floor(last.timeMs + this.#clock.nowMs() - last.storedAtMs);
-    const continuedMs = Math.max(countedMs, this.#log.timeMs);
+    const continuedMs = this.#log.timeMs + Math.floor(this.#clock.nowMs() - this.#storedAtMs);
     if (dateMs <= continuedMs) return { dateMs: continuedMs, stepMs: 0, stepsMs };
     // After a replay, the difference includes the time for which the map was quiet or down.
-    const maxStepMs = last?.isRecent === true ? Number.POSITIVE_INFINITY : stepMs + MAX_LATENESS_MS;
+    const maxStepMs = this.#isLastRecent ? Number.POSITIVE_INFINITY : stepMs + MAX_LATENESS_MS;
     return { dateMs, stepMs: Math.min(dateMs - continuedMs, maxStepMs), stepsMs };
   }
 
