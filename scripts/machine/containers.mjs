@@ -116,10 +116,8 @@ export async function checkContainers(guest) {
         `docker run --hostname ${hostname} --read-only --cap-drop ALL --memory 256m ${run} | tail -1`,
       );
       if (isFirst) await guest.sh(`docker exec ${id} graft init ${directory}`);
-      const running = `$(docker inspect -f {{.State.Running}} ${id})`;
-      await guest.until(`${ready} || test ${running} = false`);
-      // If it still runs, it has been ready. A second probe could fail, since emulation can stall it for longer than a lease.
-      await guest.sh(`test ${running} = true || { docker logs ${id}; false; }`);
+      await guest.until(`${ready} || test $(docker inspect -f {{.State.Running}} ${id}) = false`);
+      await guest.sh(`${ready} || { docker logs ${id}; false; }`);
       return id;
     };
     let container;
