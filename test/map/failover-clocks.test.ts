@@ -127,7 +127,7 @@ async function extraSeconds(errorMs: number, story: string): Promise<number> {
     };
     return {
       timings,
-      snapshotAfterBytes: 1,
+      ...(story.startsWith('a snapshot') && { snapshotAfterBytes: 1 }),
       clock: clockWithWrongDate(timers, id === 'c' ? errorMs : 0).clock,
     };
   };

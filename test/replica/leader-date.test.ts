@@ -75,3 +75,12 @@ test.each([
   date.storing([{ kind: 'entry', term: 1, index: 1, payload }]);
   expect(date.next().stepMs).toBe(stepMs);
 });
+
+test('the age of a snapshot counts as a step of at most a minute, even if an earlier command was recent', async () => {
+  const { base, date } = leaderWith({ isMap: true, hasFoundingVersion: true });
+  date.applied(true);
+  await base.advance(HOUR_MS);
+  date.leaderChanged(true);
+  date.storing([{ kind: 'restart', next: 2 }]);
+  expect(date.next().stepMs).toBe(60_000);
+});
