@@ -40,6 +40,9 @@ const IMAGES_SCRIPT = `
   npm install --global --prefix "$PWD/scratch/global" "$base"/opt/*.tgz $(grep -ohE '[@a-z/-]+@[0-9.]+' images/source/deploy/docker/*)
   (cd images/own && cp "$base"/opt/*.tgz "$PROJECT"/examples/kubernetes/*.mjs . && printf %s "$OWN_DOCKERFILE" >Dockerfile &&
     echo {} >package.json && npm install ./*.tgz $OWN_PACKAGES && npm ci --omit=dev --ignore-scripts && rm -r node_modules)
+  # The emulator stalls a process for longer than the default lease.
+  sed -i "s/^  logger: console,$/& timings: 'relaxed',/" images/own/map-service.mjs
+  grep -q "timings: 'relaxed'" images/own/map-service.mjs
   printf 'offline=true\\naudit=false\\nupdate-notifier=false\\nregistry=%s\\n' "$(npm config get registry)" >"$base/root/.npmrc"
   tar -c -C "$base" --exclude './dev/*' -f images/base.tar .
   mkfs.ext4 -q -d images images.img 2G
