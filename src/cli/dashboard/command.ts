@@ -191,8 +191,8 @@ class ClusterSource implements DashboardSource {
 }
 
 /**
- * The minimum interval between polls, per election of the pool. A voter's report takes time for each of them, and it drops
- * the queries that exceed its time budget, so polling faster would show healthy voters as down.
+ * The minimum interval between polls, per election of the pool. A voter's report takes time for each of them, so polling
+ * faster would use up its time budget, and make other commands wait.
  */
 const MIN_INTERVAL_PER_ELECTION_MS = 0.1;
 const MAX_POOL_INTERVAL_MS = 60_000;

@@ -35,6 +35,10 @@ import { VoterReports } from './voter-reports.js';
 
 /** Members are unknown in advance. Once every election has a leader, this long without a report ends a query. */
 const QUIET_MS = 50;
+/** How often a query is sent while a voter is busy. A report that takes a second keeps it busy for 20 (rule P11). */
+const MAX_ATTEMPTS = 30;
+/** The id of the empty lookup that goes with each query. Real lookups count up from 1. */
+const PROBE = Number.MAX_SAFE_INTEGER;
 
 export interface QueryOptions {
   readonly timeoutMs: number;
@@ -49,7 +53,8 @@ export interface QueryOptions {
 export interface PoolClient extends AsyncDisposable, TriggerLink {
   onTriggerResponse: ((response: PoolTriggerResponse) => void) | undefined;
   /**
-   * Resolves once everyone has responded, or after the timeout. Rejects with `DRIVER_*` if nobody can be reached.
+   * Resolves once everyone has responded, or after the timeout, which busy voters extend. Rejects with `DRIVER_*` if
+   * nobody can be reached.
    * @param election is listed even if there are too many to list them all.
    */
   overview(pool: PoolName, options: QueryOptions, election?: ElectionName): Promise<PoolOverview>;
@@ -75,6 +80,8 @@ export class VoterClient implements PoolClient, VoterConnection {
   readonly #asker: Session = randomInt(1, MAX_RANDOM_ID);
   #channel: PoolChannel | undefined;
   #onReport: (report: Report) => void = () => undefined;
+  /** The voters that have responded to the last probe. */
+  readonly #running = new Set<NodeId>();
   #driverError: GraftError | undefined;
 
   private constructor(pool: PoolName | undefined) {
@@ -97,6 +104,7 @@ export class VoterClient implements PoolClient, VoterConnection {
       receive: (message) => {
         if (message.kind === 'report' && message.asker === client.#asker) client.#onReport(message);
         if (message.kind === 'leaders' && message.triggerResponse) client.onTriggerResponse?.(message.triggerResponse);
+        else if (message.kind === 'leaders' && message.lookUp === PROBE) client.#running.add(message.voter);
         else if (message.kind === 'leaders') client.leaders.receive(message);
         return true;
       },
@@ -108,7 +116,8 @@ export class VoterClient implements PoolClient, VoterConnection {
   }
 
   /**
-   * Resolves once all voters have responded, or after the timeout.
+   * Resolves once all voters have responded, or after the timeout. A voter drops the queries that exceed its time
+   * budget, but lookups have a budget of their own. So one that responds only to the probe is busy, and is asked again.
    * @throws GraftError `DRIVER_FAILED` if none has.
    */
   async reports({ timeoutMs, signal, member }: QueryOptions, election?: ElectionName): Promise<readonly Report[]> {
@@ -119,11 +128,18 @@ export class VoterClient implements PoolClient, VoterConnection {
       if (reports.isComplete) complete.abort();
     };
     const subject = this.#pool === undefined ? AMONG_VOTERS : toVoters(this.#pool);
-    this.#channel?.send(subject, { kind: 'question', asker: this.#asker, election, member });
-    await pause(timeoutMs, complete.signal);
+    const isBusy = () => [...this.#running].some((voter) => !reports.has(voter));
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      this.#running.clear();
+      this.ask({ lookUp: PROBE, elections: [] });
+      this.#channel?.send(subject, { kind: 'question', asker: this.#asker, election, member });
+      await pause(timeoutMs, complete.signal);
+      if (complete.signal.aborted || !isBusy()) break;
+    }
     complete.detach();
     signal.throwIfAborted();
     if (reports.all.length > 0) return reports.all;
+    if (isBusy()) throw new GraftError('DRIVER_FAILED', 'the voters are too busy to report: query them less often');
     throw new GraftError(
       'DRIVER_FAILED',
       this.#driverError?.message ??

@@ -48,6 +48,10 @@ export class VoterReports {
     );
   }
 
+  has(voter: string): boolean {
+    return this.#reports.some((report) => report.voter === voter);
+  }
+
   add(report: Report): void {
     if (this.#reports.length < MAX_REPORTS) this.#reports.push(report);
   }

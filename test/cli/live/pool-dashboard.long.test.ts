@@ -241,7 +241,11 @@ test('with 100,000 shards, the page stays small and live, and finds the leader o
     await find(visit, `${shard}`);
     await shows(visit, 'output', new RegExp(`shard\\.${shard} was led by web-1`));
   }
-  // Voters drop queries that come too often, which the page would record as an outage.
+  // Voters drop queries that come too often, which neither the command nor the page may take for an outage.
+  for (let repeat = 0; repeat < 3; repeat++) {
+    const status = await graftHere(['status', '--pool', 'large', '--timeout', '5s', '--server', server.urls.join()]);
+    expect(status).toMatchObject({ stderr: '', stdout: expect.stringContaining('100000 elections') });
+  }
   const uptime = await visit.page.textContent('#keepers');
   await vi.waitFor(async () => expect(await visit.page.textContent('#keepers')).not.toBe(uptime), LIMIT);
   expect(await visit.page.textContent('#changes')).toBe(before);
