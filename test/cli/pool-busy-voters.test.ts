@@ -37,7 +37,7 @@ async function startPool(busyMs: Readonly<Record<string, number>>) {
   return {
     sim,
     stop,
-    query: () => sim.run(client.overview(name, { timeoutMs: TIMEOUT_MS, signal: stop.signal })),
+    query: (timeoutMs = TIMEOUT_MS) => sim.run(client.overview(name, { timeoutMs, signal: stop.signal })),
     seconds: () => Math.round((clock.nowMs() - begunMs) / 1_000),
   };
 }
@@ -58,6 +58,17 @@ test('a voter that is down is missing after one timeout, or as soon as the busy 
   expect(seconds()).toBe(3);
   expect((await query()).missing).toEqual(['v3']);
   expect(seconds()).toBe(4);
+});
+
+test('a longer timeout delays no retry, and is still given to a voter that is silent', async () => {
+  const { sim, query, seconds } = await startPool({ v1: 1_500 });
+  expect((await query(10_000)).missing).toEqual([]);
+  expect(seconds()).toBe(2);
+  await sim.run(Promise.resolve(sim.voters.get('v3')?.close()));
+  // Its response to the last retry is still on its way.
+  await sim.clock.advance(10);
+  expect((await query(10_000)).missing).toEqual(['v3']);
+  expect(seconds()).toBe(12);
 });
 
 test('a busy voter that stops is no longer waited for', async () => {

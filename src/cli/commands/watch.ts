@@ -6,7 +6,7 @@ import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
 import { type FlagValues, INTERVAL_FLAG, readIntervalFlag } from '../flags/flags.js';
-import { POOL_CLIENT_FLAGS, PoolQuery } from '../flags/pool-flags.js';
+import { minPollIntervalMs, POOL_CLIENT_FLAGS, PoolQuery } from '../flags/pool-flags.js';
 import type { Terminal } from '../output/terminal.js';
 import { changeText, statusLines } from '../text/cluster-text.js';
 import { PoolChanges } from '../text/pool-changes.js';
@@ -80,6 +80,8 @@ interface Round {
   readonly statusLines: readonly string[];
   /** What changed since the previous poll, as text and as the fields for `--json`. */
   readonly changes: readonly { readonly text: string; readonly fields: object }[];
+  /** The minimum time until the next poll. */
+  readonly minIntervalMs?: number;
 }
 
 interface WatchSource {
@@ -97,11 +99,12 @@ async function watch(source: WatchSource, { intervalMs, forMs }: Schedule, call:
   terminal.enterScreen();
   try {
     while (!signal.aborted) {
-      const nextMs = performance.now() + intervalMs;
+      let nextMs = performance.now() + intervalMs;
       try {
         const round = await source.poll(signal);
         if (!signal.aborted) screen.show(round);
         hasConnected = true;
+        nextMs = Math.max(nextMs, performance.now() + (round.minIntervalMs ?? 0));
       } catch (error) {
         if (signal.aborted) break;
         // The first poll has to succeed. After that, a failure is an outage that will end.
@@ -192,6 +195,7 @@ class PoolSource implements WatchSource {
       throw error;
     });
     const changes = this.#changes.take(overview).map((text) => ({ text, fields: { change: text } }));
-    return { atMs: Date.now(), statusLines: overviewLines(overview, this.#terminal), changes };
+    const minIntervalMs = overview.servers === undefined ? minPollIntervalMs(overview) : 0;
+    return { atMs: Date.now(), statusLines: overviewLines(overview, this.#terminal), changes, minIntervalMs };
   }
 }

@@ -15,7 +15,7 @@ import type { Command, CommandCall } from '../command.js';
 import { EXIT } from '../exit.js';
 import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
 import { type Flags, type FlagValues, INTERVAL_FLAG, parseListenAddress, readIntervalFlag } from '../flags/flags.js';
-import { POOL_CLIENT_FLAGS, PoolQuery } from '../flags/pool-flags.js';
+import { minPollIntervalMs, POOL_CLIENT_FLAGS, PoolQuery } from '../flags/pool-flags.js';
 import { readAssets } from './assets.js';
 import { DashboardServer } from './dashboard-server.js';
 import { Observation, PollTimeout } from './observation.js';
@@ -190,13 +190,6 @@ class ClusterSource implements DashboardSource {
   }
 }
 
-/**
- * The minimum interval between polls, per election of the pool. A voter's report takes time for each of them, so polling
- * faster would use up its time budget, and make other commands wait.
- */
-const MIN_INTERVAL_PER_ELECTION_MS = 0.1;
-const MAX_POOL_INTERVAL_MS = 60_000;
-
 class PoolSource implements DashboardSource {
   readonly #query: PoolQuery;
   readonly #observation: PoolObservation;
@@ -210,8 +203,7 @@ class PoolSource implements DashboardSource {
   }
 
   async poll(signal: AbortSignal): Promise<void> {
-    const intervalMs = Math.min(MAX_POOL_INTERVAL_MS, MIN_INTERVAL_PER_ELECTION_MS * this.#overview.electionCount);
-    if (performance.now() - this.#answeredMs < intervalMs) return;
+    if (performance.now() - this.#answeredMs < minPollIntervalMs(this.#overview)) return;
     this.#overview = await this.#query.overview(signal);
     this.#answeredMs = performance.now();
     this.#observation.take(this.#overview, Date.now());

@@ -130,6 +130,17 @@ export function readTimeoutFlag(flags: FlagValues): number {
   return flags.durationMs('timeout') ?? DEFAULT_TIMEOUT_MS;
 }
 
+const MIN_INTERVAL_PER_ELECTION_MS = 0.1;
+const MAX_POOL_INTERVAL_MS = 60_000;
+
+/**
+ * A voter's report takes time for each election, so polling faster than this would use up its time budget, and make other
+ * commands wait.
+ */
+export function minPollIntervalMs({ electionCount }: PoolOverview): number {
+  return Math.min(MAX_POOL_INTERVAL_MS, MIN_INTERVAL_PER_ELECTION_MS * electionCount);
+}
+
 /** A connection for querying the pool named on the command line, with its `--timeout`. */
 export class PoolQuery implements AsyncDisposable {
   readonly pool: PoolName;

@@ -26,6 +26,7 @@ import {
   type PoolTriggerResponse,
   type Report,
   triggerEnvelope,
+  UNUSED_LOOKUP,
 } from '../wire/codec.js';
 import { BucketOrphans, type UnreleasedElection } from './bucket-orphans.js';
 import { isAllLed, overviewOf, overviewOfMembers, type PoolOverview } from './pool-overview.js';
@@ -35,10 +36,9 @@ import { VoterReports } from './voter-reports.js';
 
 /** Members are unknown in advance. Once every election has a leader, this long without a report ends a query. */
 const QUIET_MS = 50;
-/** How often a query is sent while a voter is busy. A report that takes a second keeps it busy for 20 (rule P11). */
+/** A query is repeated while a voter is busy. A report that takes a second keeps it busy for 20 (rule P11). */
+const RETRY_MS = 1_000;
 const MAX_ATTEMPTS = 30;
-/** The id of the empty lookup that goes with each query. Real lookups count up from 1. */
-const PROBE = Number.MAX_SAFE_INTEGER;
 
 export interface QueryOptions {
   readonly timeoutMs: number;
@@ -80,7 +80,7 @@ export class VoterClient implements PoolClient, VoterConnection {
   readonly #asker: Session = randomInt(1, MAX_RANDOM_ID);
   #channel: PoolChannel | undefined;
   #onReport: (report: Report) => void = () => undefined;
-  /** The voters that have responded to the last probe. */
+  /** The voters that have responded to the empty lookup that went with the last query. */
   readonly #running = new Set<NodeId>();
   #driverError: GraftError | undefined;
 
@@ -104,7 +104,7 @@ export class VoterClient implements PoolClient, VoterConnection {
       receive: (message) => {
         if (message.kind === 'report' && message.asker === client.#asker) client.#onReport(message);
         if (message.kind === 'leaders' && message.triggerResponse) client.onTriggerResponse?.(message.triggerResponse);
-        else if (message.kind === 'leaders' && message.lookUp === PROBE) client.#running.add(message.voter);
+        else if (message.kind === 'leaders' && message.lookUp === UNUSED_LOOKUP) client.#running.add(message.voter);
         else if (message.kind === 'leaders') client.leaders.receive(message);
         return true;
       },
@@ -117,7 +117,7 @@ export class VoterClient implements PoolClient, VoterConnection {
 
   /**
    * Resolves once all voters have responded, or after the timeout. A voter drops the queries that exceed its time
-   * budget, but lookups have a budget of their own. So one that responds only to the probe is busy, and is asked again.
+   * budget, but lookups have a budget of their own. So one that responds only to a lookup is busy, and is asked again.
    * @throws GraftError `DRIVER_FAILED` if none has.
    */
   async reports({ timeoutMs, signal, member }: QueryOptions, election?: ElectionName): Promise<readonly Report[]> {
@@ -131,9 +131,10 @@ export class VoterClient implements PoolClient, VoterConnection {
     const isBusy = () => [...this.#running].some((voter) => !reports.has(voter));
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       this.#running.clear();
-      this.ask({ lookUp: PROBE, elections: [] });
+      this.ask({ lookUp: UNUSED_LOOKUP, elections: [] });
       this.#channel?.send(subject, { kind: 'question', asker: this.#asker, election, member });
-      await pause(timeoutMs, complete.signal);
+      await pause(Math.min(timeoutMs, RETRY_MS), complete.signal);
+      if (timeoutMs > RETRY_MS && !isBusy()) await pause(timeoutMs - RETRY_MS, complete.signal);
       if (complete.signal.aborted || !isBusy()) break;
     }
     complete.detach();
