@@ -35,7 +35,7 @@ export class RawClient implements Disposable {
     });
   }
 
-  /** The stream is paused until it has a listener for `data`. `ended` resolves with the name of the status. */
+  /** The stream keeps its messages until it has a listener for `data`. `ended` resolves with the name of the status. */
   stream(method: string, { metadata = {}, request = Buffer.of() }: CallOptions = {}) {
     const stream = this.#client.makeServerStreamRequest(pathOf(method), same, same, request, metadataOf(metadata));
     this.#streams.push(stream.on('error', () => undefined));

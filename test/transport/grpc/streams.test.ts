@@ -1,4 +1,5 @@
 // Back-pressure, and peers that stop, restart or leave.
+import { once } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { decodeFrame } from '../../../src/election/wire/codec.js';
 import { GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
@@ -57,7 +58,8 @@ test('a reader that takes no snapshot fills only the bounded queue, and holds up
   const election = forElection.stream('Listen', listening('b')).stream;
   election.on('data', (bytes: Buffer) => kinds.push(...packetOf(bytes).frames.map((frame) => decodeFrame(frame).kind)));
   const entries = forEntries.stream('Listen', listening('b', 'replica')).stream;
-  await new Promise((resolve) => entries.once('metadata', resolve));
+  // grpc-js buffers without limit until a stream is first read. After that, it stops at the high-water mark.
+  await once(entries, 'readable');
 
   const counts = () => a.driver.counts.replicas?.['b'];
   let sent = 0;
@@ -65,6 +67,7 @@ test('a reader that takes no snapshot fills only the bounded queue, and holds up
     channel.send(B, Buffer.alloc(MIB, sent++));
     return counts()?.dropped;
   });
+  expect(sent).toBeLessThan(entries.readableHighWaterMark + 16);
   channel.send(B, Uint8Array.of(1));
   await until(() => {
     a.driver.broadcast(heartbeat(1));
