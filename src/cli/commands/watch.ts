@@ -52,7 +52,7 @@ export const poolWatchCommand: Command = {
   details: [
     'On a terminal, shows the pool and its recent changes until Ctrl-C. Otherwise prints one line per change; with --json,',
     'one object per change: {"at", "change"}. It polls every --interval, so it misses changes that are over sooner.',
-    'Without --json, many changes in one shard group become one line.',
+    'It polls the voters of a large pool less often. Without --json, many changes in one shard group become one line.',
   ],
   examples: ['graft watch --pool orders', 'graft watch --pool orders --json --for 10m > changes.txt'],
   flags: [WATCH_FLAGS, ...POOL_CLIENT_FLAGS],
