@@ -23,7 +23,7 @@ export interface Command {
   readonly details: readonly string[];
   readonly examples: readonly string[];
   readonly flags: readonly { readonly title: string; readonly flags: Flags }[];
-  /** Its exit codes, besides the three that every command has. */
+  /** Its exit codes, besides the three that every command has. Without `unanswered`, a signal ends it with 0. */
   readonly exits: readonly (keyof typeof EXIT)[];
   /** True if the words after `--` are a command line of their own. */
   readonly takesProgram?: boolean;

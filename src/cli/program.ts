@@ -144,7 +144,8 @@ async function execute(
   const explain = (message: string): string => withFlagHint(message, flags);
   let isJson = args.includes('--json');
   if (command.endsWithReader === true) out.lost.addEventListener('abort', () => exiting.abort(new ExitRequested()));
-  const stopListening = command.ownsSignals === true ? () => undefined : options.onExitRequest(() => end(exiting));
+  const stopListening =
+    command.ownsSignals === true ? () => undefined : options.onExitRequest(() => end(exiting, command));
   try {
     // Before parsing, so that `graft run --pool --help` works although `--pool` has no value.
     const [beforeWords] = split(args, KV_COMMANDS.has(name));
@@ -167,8 +168,9 @@ async function execute(
       { flags, terminal, env, signal: exiting.signal, onExitRequest: options.onExitRequest },
       program,
     );
-  } catch (failure) {
-    if (failure instanceof ExitRequested) return EXIT.done;
+  } catch (cause) {
+    if (cause instanceof ExitRequested) return EXIT.done;
+    const failure = cause instanceof Interrupted ? new GraftError('NO_ANSWER', cause.message) : cause;
     const { code, message: reason } = failureText(failure);
     const message = explain(reason);
     const hint = failure instanceof UsageError ? `; see graft ${name}${selectsPool(args) ? ' --pool' : ''} --help` : '';
@@ -182,10 +184,15 @@ async function execute(
 /** The abort reason when the process is asked to exit. It is not a failure. */
 class ExitRequested extends Error {}
 
+/** The abort reason of a command that waits for a result. It is no `GraftError`, which a query could take for a silent peer. */
+class Interrupted extends Error {
+  override readonly message = 'interrupted: a request that was sent may still take effect; check graft status';
+}
+
 /** Asks the command to finish. A second request terminates the process immediately. */
-function end(exiting: AbortController): void {
+function end(exiting: AbortController, { exits }: Command): void {
   if (exiting.signal.aborted) endAtOnce();
-  exiting.abort(new ExitRequested());
+  exiting.abort(exits.includes('unanswered') ? new Interrupted() : new ExitRequested());
 }
 
 /** Splits the arguments at `--`. */

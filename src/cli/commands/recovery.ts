@@ -105,7 +105,7 @@ export const saveSnapshotCommand: Command = {
   },
 };
 
-/** An interrupted command exits with 0 by default, which a scheduler would take for a success. */
+/** Replaces the error of an interrupted command by one that states the outcome. */
 function failInterrupted({ signal }: CommandCall, outcome: string): (error: unknown) => never {
   return (error) => {
     throw signal.aborted ? new GraftError('NO_ANSWER', `interrupted: ${outcome}`) : error;

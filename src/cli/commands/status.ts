@@ -40,7 +40,7 @@ export const statusCommand: Command = {
     'graft status -c reports >/dev/null || alert        # exit code 0 only when healthy',
   ],
   flags: clusterClientFlags(STATUS_LIMIT_MS),
-  exits: ['noLeader', 'degraded', 'unreachable'],
+  exits: ['noLeader', 'degraded', 'unreachable', 'unanswered'],
   async run(call) {
     await using client = await openClient(call);
     const status = await settledStatus(client, { limitMs: call.flags.durationMs('timeout'), signal: call.signal });
@@ -70,7 +70,7 @@ export const poolStatusCommand: Command = {
       flags: { election: { value: 'NAME', help: 'show only this election or shard', default: 'all' } },
     },
   ],
-  exits: ['noLeader', 'degraded', 'unreachable'],
+  exits: ['noLeader', 'degraded', 'unreachable', 'unanswered'],
   async run(call) {
     const named = call.flags.text('election');
     const election = named === undefined ? undefined : parseGivenElection(named);
@@ -107,7 +107,7 @@ export const votersStatusCommand: Command = {
     'graft voters status >/dev/null || alert    # exit code 0 only when all voters vote',
   ],
   flags: [{ title: 'The query', flags: TIMEOUT_FLAG }, ...POOL_TRANSPORT_FLAGS],
-  exits: ['degraded', 'unreachable'],
+  exits: ['degraded', 'unreachable', 'unanswered'],
   async run(call) {
     const { flags, terminal, signal } = call;
     await using poolClient = await VoterClient.open(await createQueryDriver(call), undefined, call.signal);

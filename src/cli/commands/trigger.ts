@@ -80,7 +80,6 @@ async function requestRun(
   }
   const timeoutMs = flags.durationMs('timeout') ?? TRIGGER_TIMEOUT_MS;
   const date = await send({ schedule, id: randomUUID(), clock: systemClock, timeoutMs, signal }).catch((error) => {
-    // An interrupted command exits with 0 by default, which a script would take for a success.
     throw signal.aborted ? unconfirmedTrigger(schedule, 'the command was interrupted') : error;
   });
   const scheduledAt = date.toISOString();

@@ -66,14 +66,14 @@ describe('with a server that accepts connections and sends nothing', () => {
     expect(await process.end()).toBe(0);
   });
 
-  test('graft status ends on Ctrl-C, without waiting for an answer', async () => {
+  test('graft status ends with code 10 on Ctrl-C, without waiting for an answer', async () => {
     const asked = ['--cluster', 'jobs', '--server', `127.0.0.1:${silentPort()}`];
     const before = taken.size;
     await using process = await GraftProcess.start(['status', ...asked, '--timeout', '10m']);
     await vi.waitUntil(() => taken.size > before, LIMIT);
     process.signal('SIGINT');
     await vi.waitUntil(() => process.hasEnded, LIMIT);
-    expect(await process.end()).toBe(0);
+    expect(await process.end()).toBe(10);
   });
 });
 
