@@ -36,7 +36,7 @@ export const EXIT_HELP: Readonly<Record<keyof typeof EXIT, string>> = {
   log: 'the log file or directory is unreadable, in use or lost',
   tooTight: 'the timings are too tight for the measured latencies',
   unmeasured: 'not enough measurements yet',
-  unanswered: 'timed out or interrupted: a request may still take effect; check graft status',
+  unanswered: 'timed out or interrupted: a requested change may still take effect; check graft status',
   missing: 'the key does not exist',
 };
 

@@ -186,7 +186,7 @@ class ExitRequested extends Error {}
 
 /** The abort reason of a command that waits for a result. It is no `GraftError`, which a query could take for a silent peer. */
 class Interrupted extends Error {
-  override readonly message = 'interrupted: a request that was sent may still take effect; check graft status';
+  override readonly message = 'interrupted: any change that the command has requested may still take effect';
 }
 
 /** Asks the command to finish. A second request terminates the process immediately. */
