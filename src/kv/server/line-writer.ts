@@ -48,7 +48,7 @@ export class LineWriter {
     const { signal } = this;
     const step = (): boolean | Promise<boolean> =>
       this.#unsent.untilRoom?.then(() => true) ?? this.#takeChunk(lines, (chunk) => this.#send(chunk));
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       hasMore = await turns.enqueue(step);
       if (this.#response.writableNeedDrain) await once(this.#response, 'drain', { signal }).catch(() => undefined);
     }
@@ -79,11 +79,14 @@ export class LineWriter {
   /** Breaks the connection, so that a client which ignores `line` cannot take the response for complete. */
   cutAfter(line: string): void {
     // Without chunks, the line could make up the announced length.
-    if (this.#response.chunkedEncoding) this.#response.write(line);
+    if (this.#response.chunkedEncoding) this.#send(line);
     this.#response.socket?.destroySoon();
   }
 
-  /** Left to itself, Node.js uncorks in the next tick, where the system call would not count toward the time slice. */
+  /**
+   * Left to itself, Node.js holds the chunk until the next tick. The system call would then not count toward the time slice,
+   * and {@link cutAfter} would have ended the socket.
+   */
   #send(chunk: string): void {
     const { socket } = this.#response;
     socket?.cork();
