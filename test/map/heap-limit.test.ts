@@ -33,22 +33,27 @@ test.each([
   ['--max-heap-size=448 --max_semi_space_size=33', undefined],
   ['', { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 100 }],
   ['--max-old-space-size=256', { maxOldGenerationSizeMb: 100 }],
-  ...(process.allowedNodeEnvironmentFlags.has('--max-old-space-size-percentage')
-    ? [[`--max-old-space-size-percentage ${percentage} --max-old-space-size=100`, undefined]]
-    : []),
+  [`--max-old-space-size-percentage ${percentage} --max-old-space-size=100`, undefined],
 ])('with the flags "%s" and the worker limits %j, state has 256 MiB', async (flags, resourceLimits) => {
   expect(await sizesWith(flags, resourceLimits)).toMatchObject({ heap: 256, map: 108 });
 });
 
 test.each([
-  [259, 109],
-  [560, 244],
+  [259, 87],
+  [560, 201],
   [1_120, 496],
 ])(
-  'if V8 divides %i MiB by itself, the guard counts the old generation, and a map keeps its %i MiB',
+  'if V8 divides %i MiB by itself, the guard counts the old generation, and two maps of %i MiB fit into that',
   async (total, map) => {
     // The minimum is clamped to the maximum, which makes that visible.
     const sizes = await sizesWith(`--max-heap-size=${total} --min-semi-space-size=512`);
     expect(sizes).toMatchObject({ heap: total - 3 * sizes.semiSpace, map });
+    expect(2 * sizes.map).toBeLessThan(sizes.heap);
   },
 );
+
+test('without flags, the guard counts the old generation', async () => {
+  const total = Number(execFileSync(process.execPath, ['-p', 'v8.getHeapStatistics().heap_size_limit'], { env: {} }));
+  const sizes = await sizesWith('--min-semi-space-size=512');
+  expect(sizes.heap).toBe(Math.round(total / MIB) - 3 * sizes.semiSpace);
+});

@@ -5,7 +5,7 @@ const FLAG = '--heap-growing-percent';
 const PERCENT = 25;
 /** A smaller map keeps V8's default, which collects less often. */
 const LARGE_MAP_BYTES = 128 * 1_048_576;
-/** Beside a full map, a larger heap has room for two semi-spaces of 64 MiB, their limit in Node.js 24. */
+/** Beside a full map, a larger heap has room for two semi-spaces of 32 MiB, which is their limit. */
 const SMALL_HEAP_BYTES = 256 * 1_048_576;
 
 interface WatchedMap {

@@ -7,8 +7,12 @@ import { resourceLimits } from 'node:worker_threads';
 const MIB = 1_048_576;
 /** The young generation has two semi-spaces, and as much as one of them for large objects. */
 const SEMI_SPACES = 3;
-/** Up to this size of the old generation, V8 chooses the smallest semi-space. */
-const LOW_MEMORY_MIB = 256;
+/** How many semi-spaces V8 fits into a heap whose size follows from the machine's memory, as observed on Node.js 26. */
+const DEFAULT_DIVISOR = 64 + SEMI_SPACES;
+/** The same for a heap whose size is `--max-heap-size`. */
+const GIVEN_HEAP_DIVISOR = 32;
+const MIN_SEMI_SPACE_MIB = 2;
+const MAX_SEMI_SPACE_MIB = 32;
 
 export interface MemoryLimits {
   /** The limit of the old generation. */
@@ -28,7 +32,7 @@ export function processLimits(): MemoryLimits {
   const oldMib = configuredOldMib(containerBytes);
   if (oldMib !== undefined && oldMib < totalMib) return { heapBytes: oldMib * MIB, containerBytes };
 
-  const defaultMib = youngMibOf(defaultSemiSpaceMib(totalMib));
+  const defaultMib = youngMibOf(chosenSemiSpaceMib(totalMib, DEFAULT_DIVISOR));
   const givenMib = configuredYoungMib();
   // A program may have changed NODE_OPTIONS for its children, to a size that cannot be its own.
   const youngMib = givenMib !== undefined && givenMib < totalMib ? givenMib : defaultMib;
@@ -45,19 +49,17 @@ function configuredOldMib(containerBytes = Infinity): number | undefined {
 
 /** A worker's `maxOldGenerationSizeMb` is of no use: a flag of the process that the worker cannot see may override it. */
 function configuredYoungMib(): number | undefined {
+  const heapMib = numberFlag('max-heap-size');
   const semiSpaceMib =
-    numberFlag('max-semi-space-size') ?? (resourceLimits.maxYoungGenerationSizeMb ?? 0) / SEMI_SPACES;
+    numberFlag('max-semi-space-size') ??
+    (heapMib && chosenSemiSpaceMib(heapMib, GIVEN_HEAP_DIVISOR)) ??
+    (resourceLimits.maxYoungGenerationSizeMb ?? 0) / SEMI_SPACES;
   return semiSpaceMib > 0 ? youngMibOf(semiSpaceMib) : undefined;
 }
 
-/** What V8 chooses when it divides the heap itself, as observed on Node.js 20 (V8 11) and Node.js 24 (V8 13). */
-function defaultSemiSpaceMib(totalMib: number): number {
-  const { oldPerSemiSpace, maxMib } =
-    Number.parseInt(process.versions.v8, 10) >= 13
-      ? { oldPerSemiSpace: 32, maxMib: 64 }
-      : { oldPerSemiSpace: 128, maxMib: 16 };
-  const semiSpaceMib = totalMib / (oldPerSemiSpace + SEMI_SPACES);
-  return semiSpaceMib * oldPerSemiSpace <= LOW_MEMORY_MIB ? 1 : Math.min(semiSpaceMib, maxMib);
+/** What V8 chooses when it divides the heap itself. */
+function chosenSemiSpaceMib(totalMib: number, divisor: number): number {
+  return Math.min(Math.max(totalMib / divisor, MIN_SEMI_SPACE_MIB), MAX_SEMI_SPACE_MIB);
 }
 
 /** V8 rounds a semi-space up to a power of two. */
