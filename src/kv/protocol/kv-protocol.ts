@@ -130,7 +130,7 @@ export function responseFailure(status: number, { error, message }: JsonObject =
   return new KvFailure(
     kind,
     'DRIVER_FAILED',
-    `the response (status ${status}) is not from graft kv: check the address and its gateway`,
+    `the response (status ${status}) is not from graft kv: check the address and its gateway, or exempt it from a proxy with NO_PROXY`,
   );
 }
 

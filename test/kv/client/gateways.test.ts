@@ -166,17 +166,20 @@ test("a first write takes one request more than a later one, also with the probe
   expect(node.requests).toEqual(['GET /txn', 'POST /txn']);
 });
 
-test('a proxy that refuses the address is named with its status, and without its login', async () => {
+test.each([
+  ['a tunnel', true, /proxy.* 403.*NO_PROXY/],
+  ['a plain request', false, / 403.*proxy.*NO_PROXY/],
+])('a proxy that refuses %s is named with its status, and without its login', async (_what, proxyTunnel, message) => {
   const proxy = createServer((socket) => socket.on('error', () => undefined).end('HTTP/1.1 403 No\r\n\r\n'));
   onTestFinished(() => void proxy.close());
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   const [{ server }, before] = [await serve(), getGlobalDispatcher()];
-  setGlobalDispatcher(new ProxyAgent(`http://user:secret@127.0.0.1:${proxy.address().port}`));
+  setGlobalDispatcher(new ProxyAgent({ uri: `http://user:secret@127.0.0.1:${proxy.address().port}`, proxyTunnel }));
   onTestFinished(() => setGlobalDispatcher(before));
   const error = await clientOf([server], { timeoutMs: 2_000, direct: false })
     .set('k', 'v')
     .catch((thrown) => thrown);
-  expect(error).toMatchObject({ code: 'DRIVER_FAILED', message: expect.stringMatching(/proxy.* 403.*NO_PROXY/) });
+  expect(error).toMatchObject({ code: 'DRIVER_FAILED', message: expect.stringMatching(message) });
   expect(inspect(error, { depth: 9 })).not.toContain('secret');
   expect(await clientOf([server]).set('k', 'v')).toBe(1);
 });
