@@ -225,8 +225,8 @@ const v8Flags = [
   // Long simulations gain from fast property access for events, which have two dozen shapes. With few seeds, compiling
   // inlined code costs more processor time than it saves.
   mode === 'all' ? '--max-valid-polymorphic-map-count=24' : '--no-turbo-inlining',
-  // Each file invalidates optimized code, so the most expensive compiler waits longer. Node.js 20 lacks this flag.
-  ...(Number.parseInt(process.versions.node, 10) >= 24 ? ['--invocation-count-for-turbofan=30000'] : []),
+  // Each file invalidates optimized code, so the most expensive compiler waits longer.
+  '--invocation-count-for-turbofan=30000',
 ];
 
 const env = { GRAFT_PROPERTY_SEED: process.env['GRAFT_PROPERTY_SEED'] ?? commitId()?.slice(0, 7) ?? '1' };

@@ -21,7 +21,7 @@ export const sqlite = {
   async run({ tiny, progress }) {
     const sizes = tiny ? TINY : { ...FULL, largeMb: Number(process.env.GRAFT_SQLITE_MB ?? FULL.largeMb) };
     if (!(sizes.largeMb >= 2)) throw new Error(`GRAFT_SQLITE_MB is ${process.env.GRAFT_SQLITE_MB}: give at least 2`);
-    const packages = { library: await builtPackage(), sqlite: await ensureSqlite({ optimized: !tiny }) };
+    const packages = { library: await builtPackage(), sqlite: await ensureSqlite() };
     recordVersions(sqliteVersions(packages.sqlite));
     const folder = mkdtempSync(join(tmpdir(), 'graft-bench-'));
     try {

@@ -137,8 +137,7 @@ async function bundle(entries, output) {
     cwd: project,
     input: Object.fromEntries(entries.map((entry) => [entry, `./src/${entry}.ts`])),
     platform: 'node',
-    // Node.js 20 cannot parse `using`.
-    transform: { target: 'es2023' },
+    transform: { target: 'node26' },
     preserveEntrySignatures: 'strict',
     resolve: { extensionAlias: { '.js': ['.ts'] } },
     external: (name) =>

@@ -57,7 +57,7 @@ async function checkParts(folder, { parts, cuts }) {
   useTools([
     'mmdebstrap',
     ...(inGuest.length > 0 ? ['qemu-system', 'e2fsprogs'] : []),
-    ...(parts.includes('arm') ? ['qemu-user', 'arm-compiler'] : []),
+    ...(parts.includes('arm') ? ['qemu-user'] : []),
   ]);
   ensureDependencies();
   const tarball = await pack(folder);

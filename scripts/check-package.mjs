@@ -13,7 +13,7 @@ import { NatsServer } from './harness/nats-server.mjs';
 import { ensureNatsServer } from './install/ensure-nats-server.mjs';
 import { checkAlone, prepareAlone } from './package/alone.mjs';
 import { countFailures } from './package/check.mjs';
-import { checkClients, checkNewestClients, prepareClients, prepareNewestClients } from './package/clients.mjs';
+import { checkClients, checkOldestClients, prepareClients, prepareOldestClients } from './package/clients.mjs';
 import { checkContents } from './package/contents.mjs';
 import { checkGrpc, prepareGrpc } from './package/grpc.mjs';
 import { checkInstalls, prepareInstalls } from './package/install.mjs';
@@ -45,7 +45,7 @@ const PARTS = {
   types: [prepareTypes, checkTypes],
   postgres: [preparePostgres, checkPostgres],
   alone: [prepareAlone, checkAlone],
-  'newest-clients': [prepareNewestClients, checkNewestClients],
+  'oldest-clients': [prepareOldestClients, checkOldestClients],
 };
 /** The second steps mostly wait for election timeouts. */
 const PARTS_AT_ONCE = 3;

@@ -117,7 +117,7 @@ async function check(args, report) {
     ...(outside.size > 0 ? [`those that cover changes outside the mirror: ${[...outside].join(', ')}`] : []),
     ...lacking.map((file) => `${file}, for lack of nats-server ${FOR_JETSTREAM_CLUSTERS}`),
     'tests whose tool is not installed, such as those of Kubernetes',
-    'Node.js 24, interop with Go, models, simulations, the documentation site and the package',
+    'interop with Go, models, simulations, the documentation site and the package',
     'with --release, the files that vitest.config.ts lists as releaseOnly',
   ];
   console.log(['', ...summary, '', 'Left to .ci/run:', ...left.map((line) => `- ${line}`)].join('\n'));

@@ -1,9 +1,5 @@
 /** Finds or compiles better-sqlite3, and resolves with its folder. */
-export function ensureSqlite(options?: {
-  readonly optimized?: boolean;
-  readonly target?: { readonly arch: string; readonly abi: string; readonly env: NodeJS.ProcessEnv };
-  readonly log?: (line: string) => void;
-}): Promise<string>;
+export function ensureSqlite(): Promise<string>;
 
 /** Finds or installs drizzle-orm, and resolves with its folder. */
 export function ensureDrizzle(): Promise<string>;

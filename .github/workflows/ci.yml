@@ -32,8 +32,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          # The oldest supported version. .ci/run installs Node.js 24 and its other tools with the runner's conda and apt.
-          node-version: 20
+          # The oldest supported version. .ci/run installs its other tools with the runner's conda and apt.
+          node-version: 26
           cache: npm
       - uses: actions/setup-go@v6
         with:

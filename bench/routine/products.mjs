@@ -121,7 +121,7 @@ async function choosePeers(deployment) {
   delete deployment.env.NATS_URL;
 }
 
-/** The edits that make an example run on Node.js 20, and call a function of app/workload.mjs. */
+/** The edits that make an example use the project's Prometheus client, and call a function of app/workload.mjs. */
 function withWorkload(call) {
   return [
     [/from '@prometheus-io\/client';/, "from 'prom-client'; import * as workload from './workload.mjs';"],

@@ -54,7 +54,7 @@ export class SlowLink {
   #forward(budget) {
     const busy = [...this.#connections].filter(({ queue }) => queue.length > 0);
     for (const { target, queue } of busy) {
-      for (let room = Math.floor(budget / busy.length); room > 0 && queue.length > 0; ) {
+      for (let room = Math.floor(budget / busy.length); room > 0 && queue.length > 0;) {
         const bytes = queue.shift();
         if (bytes.length > room) queue.unshift(bytes.subarray(room));
         target.write(bytes.subarray(0, room));

@@ -1,7 +1,7 @@
 // A service in any number of copies: all of them answer requests, and one at a time runs the schedule.
 import { createServer } from 'node:http';
 import { setTimeout } from 'node:timers/promises';
-import * as prom from '@prometheus-io/client'; // on Node.js 20: 'prom-client'
+import * as prom from '@prometheus-io/client';
 import { PoolMetrics } from 'graft-election/metrics';
 import { NatsRpcDriver } from 'graft-election/nats';
 import { Pool } from 'graft-election/pool';

@@ -1,7 +1,7 @@
 // The service of deploy/kubernetes/reports.yaml: one pod leads and does the work, all show who leads and their metrics.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import * as prom from '@prometheus-io/client'; // on Node.js 20: 'prom-client'
+import * as prom from '@prometheus-io/client';
 import { Node } from 'graft-election';
 import { NodeMetrics } from 'graft-election/metrics';
 import { NatsRpcDriver } from 'graft-election/nats';

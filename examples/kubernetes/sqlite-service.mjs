@@ -1,5 +1,5 @@
 // A replicated SQLite database for deploy/kubernetes/store.yaml. Replace the route with your own.
-import * as prom from '@prometheus-io/client'; // on Node.js 20: 'prom-client'
+import * as prom from '@prometheus-io/client';
 import { NodeMetrics } from 'graft-election/metrics';
 import { NatsRpcDriver } from 'graft-election/nats';
 import { Replica } from 'graft-election/replica';

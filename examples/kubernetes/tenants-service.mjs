@@ -1,5 +1,5 @@
 // A host with one replicated map per tenant, for deploy/kubernetes/store.yaml. Replace the route with your own.
-import * as prom from '@prometheus-io/client'; // on Node.js 20: 'prom-client'
+import * as prom from '@prometheus-io/client';
 import { NodeMetrics } from 'graft-election/metrics';
 import { NatsRpcDriver } from 'graft-election/nats';
 import { ReplicaHost } from 'graft-election/replica';

@@ -102,8 +102,8 @@ async function versionOf(path) {
   return ok ? /nats-server: v(\S+)/.exec(output)?.[1] : undefined;
 }
 
-/** The newest version may need a newer Go than there is. The other one is content with Go 1.25. */
-const GO_VERSIONS = ['latest', 'v2.12.15'];
+/** The newest version may need a newer Go than there is. The other one is content with Go 1.27. */
+const GO_VERSIONS = ['latest', 'v2.15.4'];
 
 async function installWithGo(log) {
   if (!(await run('go', ['version'])).ok) return { name: 'go install', failure: 'there is no go' };

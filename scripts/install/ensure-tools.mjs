@@ -21,10 +21,6 @@ const TOOLS = {
     works: succeed('actionlint --version'),
     installers: [(folder) => installWithConda(['actionlint'], folder, log), () => installWithBrew(['actionlint'], log)],
   },
-  'arm-compiler': {
-    works: succeed('aarch64-linux-gnu-g++ --version'),
-    installers: [() => installWithApt('g++-aarch64-linux-gnu', log)],
-  },
   caddy: {
     works: succeed('caddy version'),
     installers: [
@@ -68,10 +64,6 @@ const TOOLS = {
       () => installWithApt('nginx', log),
       () => installWithBrew(['nginx'], log),
     ],
-  },
-  node24: {
-    works: async (env) => (await run('node', ['--version'], env)).output.startsWith('v24.'),
-    installers: [(folder) => installWithConda(['nodejs=24'], folder, log)],
   },
   pgbouncer: {
     works: succeed('pgbouncer --version'),

@@ -1,6 +1,6 @@
 // Builds every Dockerfile that we ship with Debian's Docker, in the guest, and runs the manual's `docker run` command.
 //
-// The guest has no network, so `node:24-slim` is a stand-in: Debian's essential packages, Node.js 24 from conda-forge, the
+// The guest has no network, so `node:26-slim` is a stand-in: Debian's essential packages, Node.js 26 from conda-forge, the
 // user `node`, and an npm cache. The build stage's `npm ci` and `npm pack` are too slow under emulation. They run outside
 // the guest, on the files that .dockerignore admits, and the stand-in replays them. Containers share the guest's loopback.
 import assert from 'node:assert/strict';
@@ -23,7 +23,7 @@ const IMAGES_SCRIPT = `
   base=$PWD/scratch/base
   cp -a "$DEBIAN" "$base"
   mkdir -p "$base"/{opt,usr/local/sbin}
-  cp -a "$NODE_24"/{bin,lib} "$base/usr/local/"
+  cp -a "$NODE_26"/{bin,lib} "$base/usr/local/"
   rm -rf "$base"/etc/apt "$base"/usr/share/{doc,man,locale,info} "$base"/usr/local/lib/*.a
   sed -i '1s,.*,#!/usr/bin/env node,' "$base/usr/local/lib/node_modules/npm/bin/npm-cli.js"
   echo 'node:x:1000:1000::/home/node:/bin/bash' >>"$base/etc/passwd"
@@ -33,7 +33,7 @@ const IMAGES_SCRIPT = `
     'case $PWD:$1 in /source:ci) ;; /source:pack) cp /opt/*.tgz . ;; *) exec /usr/local/bin/npm "$@" ;; esac' >"$base/usr/local/sbin/npm"
   chmod +x "$base/usr/local/sbin/npm"
 
-  export PATH=$NODE_24/bin:$PATH
+  export PATH=$NODE_26/bin:$PATH
   cp -r images/source scratch/source
   (cd scratch/source && npm ci --ignore-scripts && npm pack --pack-destination "$base/opt")
   export npm_config_cache=$base/root/.npm
@@ -53,16 +53,16 @@ const IMAGES_SCRIPT = `
  * @param {string} folder
  */
 export async function buildImagesDisk(folder) {
-  const node24 = toolFolder('node24');
-  if (!existsSync(join(node24, 'bin/node'))) {
-    const { name, failure } = await installWithConda(['nodejs=24'], node24, console.log);
+  const node26 = toolFolder('node26');
+  if (!existsSync(join(node26, 'bin/node'))) {
+    const { name, failure } = await installWithConda(['nodejs=26'], node26, console.log);
     if (failure !== undefined) throw new Error(`${name}: ${failure}`);
   }
   await bash(IMAGES_SCRIPT, {
     FOLDER: folder,
     PROJECT: project,
     DEBIAN: await debianRoot('bookworm', ['--variant=essential']),
-    NODE_24: node24,
+    NODE_26: node26,
     OWN_DOCKERFILE: /```dockerfile\n(.*?)```/s.exec(manual)[1],
     OWN_PACKAGES: /^npm install (@nats-io.*)$/m.exec(manual)[1],
   });
@@ -106,7 +106,7 @@ export async function checkContainers(guest) {
     `mkdir -p /images /etc/docker; mount -o ro /dev/vdc /images
     echo '{ "bridge": "none", "iptables": false }' >/etc/docker/daemon.json
     systemctl start docker nats-server
-    docker import -c 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin' /images/base.tar node:24-slim`,
+    docker import -c 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin' /images/base.tar node:26-slim`,
     BUILD_TIMEOUT_MS,
   );
   for (const [

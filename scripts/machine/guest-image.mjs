@@ -9,7 +9,7 @@ import { run, toolFolder } from '../install/install-package.mjs';
 export const project = join(import.meta.dirname, '../..');
 
 const PACKAGES = [
-  'linux-image-cloud-amd64,systemd-sysv,udev,dbus,kmod,procps,iproute2,curl,libstdc++6',
+  'linux-image-cloud-amd64,systemd-sysv,udev,dbus,kmod,procps,iproute2,curl,libstdc++6,libatomic1',
   'e2fsprogs,xfsprogs,eatmydata,nats-server,docker.io,apparmor',
 ].join(',');
 
@@ -80,8 +80,8 @@ const BUILD_SCRIPT = `
   mkdir root/data
 
   cp "$NODE" root/usr/bin/node
-  npm install --global --prefix "$PWD/root/usr" "$TARBALL" nats undici@7
-  cp -rL "$SQLITE_MODULES"/{better-sqlite3,bindings,file-uri-to-path} root/usr/lib/node_modules/
+  npm install --global --prefix "$PWD/root/usr" "$TARBALL" nats undici@8
+  cp -rL "$SQLITE" root/usr/lib/node_modules/
   cp -r "$PROGRAMS" root/opt/check
   chmod -R a+rX root/opt/check root/usr/lib/node_modules
   ln -s /usr/lib/node_modules root/opt/check/node_modules
@@ -105,7 +105,7 @@ export async function buildGuest(folder, tarball) {
     DEBIAN: await debianRoot('bookworm', ['--variant=apt', `--include=${PACKAGES}`]),
     NODE: process.execPath,
     TARBALL: tarball,
-    SQLITE_MODULES: dirname(await ensureSqlite()),
+    SQLITE: await ensureSqlite(),
     PROGRAMS: join(import.meta.dirname, 'guest'),
   });
 }

@@ -128,7 +128,7 @@ export class RecordedDisk {
  * @param {Buffer} bytes
  */
 function writeImage(image, offset, bytes) {
-  for (let done = 0; done < bytes.length; ) {
+  for (let done = 0; done < bytes.length;) {
     const [number, at] = [Math.floor((offset + done) / BLOCK_BYTES), (offset + done) % BLOCK_BYTES];
     const part = bytes.subarray(done, done + BLOCK_BYTES - at);
     const isWhole = part.length === BLOCK_BYTES;

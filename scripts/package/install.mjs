@@ -1,5 +1,4 @@
 // Installs the package with each documented command and each package manager, using the settings that the docs give.
-import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
 import { ATTEMPT_TIMEOUTS_MS } from '../install/ensure-dependencies.mjs';
@@ -18,11 +17,10 @@ const MANAGERS = [
   {
     program: 'npm',
     version: '12.2.3',
-    onNode24: true,
     gitFlag: only(/npm 12 needs `(\S+)`/, COMPATIBILITY),
     compiles: true,
   },
-  { program: 'npm', version: '10.9.11' },
+  { program: 'npm', version: '11.21.3' },
   { program: 'pnpm', version: '10.34.11', gitSetting: only(/Add `(.*?)` to `pnpm-workspace.yaml`/, COMPATIBILITY) },
 ];
 
@@ -80,11 +78,9 @@ export async function checkInstalls(lists, server) {
 }
 
 /** Installs a package manager, and returns a PATH on which it comes first, also for the nested install of a git URL. */
-async function pathWith({ program, version, onNode24 }) {
+async function pathWith({ program, version }) {
   const programs = join(await ensureNpmPackage(program, version), '../.bin');
-  const ensureNode24 = [join(project, 'scripts/install/ensure-tools.mjs'), 'node24'];
-  const rest = onNode24 ? execFileSync(process.execPath, ensureNode24, { encoding: 'utf8' }).trim() : process.env.PATH;
-  return `${programs}${delimiter}${rest}`;
+  return `${programs}${delimiter}${process.env.PATH}`;
 }
 
 function waysOf({ program, gitFlag = '', gitSetting, compiles }, { complete, prebuilt }) {

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from '../harness/ports.mjs';
 import { NO_OUTPUT, Subprocess } from '../harness/subprocess.mjs';
 import { check, expectEqual } from './check.mjs';
-import { logsOf, nodeBinary } from './clients.mjs';
+import { logsOf } from './clients.mjs';
 import { compile, NEWEST } from './typescript.mjs';
 import { manifest, pinned, UserProject } from './user-project.mjs';
 
@@ -13,7 +13,7 @@ const GRAFT = `node_modules/${manifest.name}/${manifest.bin.graft}`;
 
 export async function prepareSuccessors(folder, tarball) {
   const clients = ['@nats-io/transport-node@^3.5', '@prometheus-io/client@0.16'];
-  const user = await UserProject.create(folder, [tarball, ...clients, `${nodeBinary()}@22`, pinned('@types/node')]);
+  const user = await UserProject.create(folder, [tarball, ...clients, pinned('@types/node')]);
   user.take('successors');
   copyFileSync(user.path('use-successors.mts'), user.path('use-successors.cts'));
   return user;
@@ -42,7 +42,7 @@ async function checkLibrary(user, server) {
     await check(
       `nodes, a thread and a pool on JetStream elect and export metrics with the successors (.${format})`,
       async () => {
-        const { stdout } = await user.run(nodeOf(user), [
+        const { stdout } = await user.run(process.execPath, [
           `out/use-successors.${format}`,
           server.url,
           logsOf(user),
@@ -102,11 +102,11 @@ async function checkWithoutMetrics(user, commands) {
   });
   await check('without a Prometheus client, /metrics and --metrics say what to install', async () => {
     rmSync(user.path('node_modules/@prometheus-io'), { recursive: true });
-    await commands.serve(kv('bare'), '/metrics', /^404 .*npm install @prometheus-io\/client.*prom-client/);
+    await commands.serve(kv('bare'), '/metrics', /^404 .*npm install @prometheus-io\/client/);
     const { code, stderr } = await commands
       .run(`run --pool p --election e --metrics 0 ${PROGRAM}`)
       .catch((error) => error);
-    expectMatch(`${code} ${stderr}`, /^2 graft: --metrics .*npm install @prometheus-io\/client.*prom-client/);
+    expectMatch(`${code} ${stderr}`, /^2 graft: --metrics .*npm install @prometheus-io\/client/);
   });
 }
 
@@ -122,14 +122,14 @@ class Commands {
   }
 
   run(line) {
-    return this.#user.run(nodeOf(this.#user), [GRAFT, ...line.split(' ')], { env: this.#env });
+    return this.#user.run(process.execPath, [GRAFT, ...line.split(' ')], { env: this.#env });
   }
 
   /** Starts a command with a free port in place of PORT, and waits until the status and body at `path` match. */
   async serve(line, path, pattern) {
     const port = await freePort();
     const options = { cwd: this.#user.folder, env: { ...process.env, ...this.#env }, ...NO_OUTPUT };
-    const child = new Subprocess(nodeOf(this.#user), [GRAFT, ...line.replace('PORT', port).split(' ')], options);
+    const child = new Subprocess(process.execPath, [GRAFT, ...line.replace('PORT', port).split(' ')], options);
     this.#running.push(child);
     await eventually(async () => {
       const response = await fetch(`http://127.0.0.1:${port}${path}`).catch(() => {
@@ -142,10 +142,6 @@ class Commands {
   async stop() {
     await Promise.all(this.#running.map((child) => child.end('SIGTERM')));
   }
-}
-
-function nodeOf(user) {
-  return user.path('node_modules', nodeBinary(), 'bin/node');
 }
 
 function expectMatch(text, pattern) {

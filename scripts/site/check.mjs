@@ -106,7 +106,7 @@ async function clippedListings(page) {
   const listings = page.locator('.col-content pre');
   await listings.first().waitFor();
   return await listings.evaluateAll((all) =>
-    all.filter((pre) => pre.scrollWidth > pre.clientWidth).map((pre) => pre.innerText.split('\n')[0]),
+    all.filter((pre) => pre.scrollWidth > pre.clientWidth).map((pre) => pre.textContent.split('\n')[0]),
   );
 }
 

@@ -2,7 +2,6 @@
 
 import { GraftError } from '../base/errors.js';
 import { AsyncQueue } from '../runtime/async-queue.js';
-import { deferred } from '../runtime/deferred.js';
 import { untilAborted } from '../runtime/timeouts.js';
 import type { MapWatcher } from './calls/map-calls.js';
 import type { ChangeCursor, MapChange, MapChanges } from './change-history.js';
@@ -87,7 +86,7 @@ export class HistoryWatcher<Value> implements MapWatcher<Value> {
 
   async #untilChanged(): Promise<void> {
     const { listeners } = this.#store.machine.history;
-    const { promise: changed, resolve: wake } = deferred();
+    const { promise: changed, resolve: wake } = Promise.withResolvers<void>();
     this.#wake = wake;
     listeners.add(wake);
     try {

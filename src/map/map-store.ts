@@ -3,7 +3,6 @@ import type { Backpressure } from '../replica/capacity/backpressure.js';
 import { jsonCodec, stringifyData } from '../replica/machine/json-codec.js';
 import { Replica } from '../replica/replica.js';
 import { type Clock, calendarMs } from '../runtime/clock.js';
-import { deferred } from '../runtime/deferred.js';
 import { Runtime } from '../runtime/runtime.js';
 import { nextTurn, timePassed, untilAborted, type Waiting } from '../runtime/timeouts.js';
 import type { ChangeCursor, CursorOptions } from './change-history.js';
@@ -180,7 +179,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
   /** Keeps the order of calls. Otherwise a delete could overtake the write of the same key that is catching up. */
   async #writeInTurn(command: WriteCommand<Value>, waiting: Waiting | undefined): Promise<MapResult> {
     const earlier = this.#lastWaiting;
-    const { promise: ended, resolve: endTurn } = deferred();
+    const { promise: ended, resolve: endTurn } = Promise.withResolvers<void>();
     const turn: Promise<unknown> = ended.then(async () => {
       await earlier;
       if (this.#lastWaiting === turn) this.#lastWaiting = undefined;

@@ -30,7 +30,7 @@ export class TreeView<Probe, Item extends Probe> {
   }
 
   get(probe: Probe): Item | undefined {
-    for (let node = this.root; ; ) {
+    for (let node = this.root; ;) {
       const at = this.lastAtOrBefore(node, probe);
       if (at < 0) return undefined;
       if (node.children === undefined) return this.isAt(node, at, probe) ? node.items[at] : undefined;

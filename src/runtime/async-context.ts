@@ -11,8 +11,8 @@ export class AsyncContext extends AsyncResource {
   }
 
   /**
-   * Each call gets a resource of its own. Before Node.js 24, `enterWith()` changes the current resource, so the store that
-   * one call has entered would reach the next.
+   * Each call gets a resource of its own. With `--no-async-context-frame`, `enterWith()` changes the current resource, so
+   * the store that one call has entered would reach the next.
    */
   run<Result>(call: () => Result): Result {
     return this.runInAsyncScope(() => new AsyncContext().runInAsyncScope(call));

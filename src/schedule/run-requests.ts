@@ -1,6 +1,5 @@
 import { GraftError } from '../base/errors.js';
 import type { Timers } from '../runtime/clock.js';
-import { deferred } from '../runtime/deferred.js';
 import type { ScheduleRecord } from './core/schedule.js';
 
 const TIMEOUT_MS = 10_000;
@@ -47,7 +46,7 @@ export class RunRequests {
     if (this.#pending.size >= MAX_PENDING) {
       throw new GraftError('BUSY', `schedule ${this.#name} is recording ${MAX_PENDING} requests: try again later`);
     }
-    const { promise: result, resolve, reject } = deferred<Date>();
+    const { promise: result, resolve, reject } = Promise.withResolvers<Date>();
     const settle: RunRequest['settle'] = (outcome) =>
       outcome instanceof GraftError ? reject(outcome) : resolve(outcome);
     const request: RunRequest = { id, isSent: false, result, settle };

@@ -115,7 +115,7 @@ export function rewriteWal(db: NativeDatabase, fd: number): void {
   // If two replicas were given one folder by mistake, the other one may be writing.
   db.exec('BEGIN IMMEDIATE');
   try {
-    for (let position = 0; ; ) {
+    for (let position = 0; ;) {
       const length = readSync(fd, chunk, 0, chunk.length, position);
       if (length === 0) return;
       position += writeSync(fd, chunk, 0, length, position);

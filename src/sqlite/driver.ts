@@ -1,6 +1,5 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
 import { causeText, GraftError } from '../base/errors.js';
 
 // The part of better-sqlite3 that is used here. It is declared locally, so that nobody needs its type package.
@@ -45,27 +44,8 @@ export interface SqliteDriver {
 /** Earlier versions can corrupt a database whose WAL is reset while another connection checkpoints it, as ours does. */
 const MIN_SQLITE_VERSION = '3.51.3';
 
-/** Version 13 needs Node-API 10, from Node.js 22.14. Without that, it ends the process with a segmentation fault. */
-function supportsVersion13(): boolean {
-  return Number(process.versions['napi']) >= 10;
-}
-
-/** @param path the package's `lib/index.js`. */
-function checkNodeApi(path: string): void {
-  const manifest = join(path, '../../package.json');
-  if (supportsVersion13() || !existsSync(manifest)) return;
-  const { name, version } = JSON.parse(readFileSync(manifest, 'utf8'));
-  if (name === 'better-sqlite3' && Number.parseInt(version, 10) >= 13) {
-    throw new Error(`Version ${version} would crash Node.js ${process.versions.node}`);
-  }
-}
-
 /** Version 12 gets its binary from an install script, which npm 12 and pnpm block. */
-function installAdvice(): string {
-  return supportsVersion13()
-    ? 'npm install better-sqlite3@13, which needs no install script'
-    : 'npm install better-sqlite3@12 (12.8 or newer), and let its install script run: with pnpm, run pnpm approve-builds';
-}
+const INSTALL_ADVICE = 'npm install better-sqlite3@13, which needs no install script';
 
 /** @throws GraftError `MISSING_PACKAGE`. */
 export function loadSqliteDriver(specifier: string): SqliteDriver {
@@ -79,18 +59,17 @@ export function loadSqliteDriver(specifier: string): SqliteDriver {
   try {
     const load = createRequire(import.meta.url);
     const path = load.resolve(specifier);
-    checkNodeApi(path);
     const Database: SqliteDriver['Database'] = load(path);
     const probe = new Database(':memory:');
     driver = { path, worker, Database, sqliteVersion: String(probe.prepare('SELECT sqlite_version()').pluck().get()) };
     probe.close();
   } catch (cause) {
-    const text = `${specifier} cannot be loaded: ${installAdvice()}. ${causeText(cause)}`;
+    const text = `${specifier} cannot be loaded: ${INSTALL_ADVICE}. ${causeText(cause)}`;
     throw new GraftError('MISSING_PACKAGE', text, { cause });
   }
   if (driver.sqliteVersion.localeCompare(MIN_SQLITE_VERSION, 'en', { numeric: true }) >= 0) return driver;
   const text = `${specifier} has SQLite ${driver.sqliteVersion}, whose WAL-reset bug can corrupt the database`;
-  throw new GraftError('MISSING_PACKAGE', `${text}: ${installAdvice()}`);
+  throw new GraftError('MISSING_PACKAGE', `${text}: ${INSTALL_ADVICE}`);
 }
 
 /**

@@ -3,7 +3,6 @@
 // `dns.resolve` needs no thread, but it ignores /etc/hosts, search domains and NSS, so it is no substitute.
 import dns, { type LookupAddress } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
-import { deferred } from '../runtime/deferred.js';
 import { TimeLimit } from '../runtime/timeouts.js';
 
 /** How long callers wait for a lookup before they get the name's previous result. */
@@ -161,7 +160,7 @@ function isAlive({ wasWoken, aliveUntilMs }: HostName): boolean {
 }
 
 function pendingLookup(name: HostName, hints: number): PendingLookup {
-  const { promise: result, resolve } = deferred<Resolution>();
+  const { promise: result, resolve } = Promise.withResolvers<Resolution>();
   const timer = new TimeLimit(name.last === undefined ? FIRST_TIMEOUT_MS : REFRESH_TIMEOUT_MS, () =>
     resolve(fallback(name, 'has timed out')),
   );

@@ -332,7 +332,7 @@ export const RULES: readonly Rule[] = [
     },
   },
   {
-    claim: 'the library combines signals with ChildSignal, since AbortSignal.any leaks on Node.js 20',
+    claim: 'the library combines signals with ChildSignal, which can be detached from a long-lived signal',
     // A command may combine the signals that last as long as its process.
     binds: (path) => inSource(path) && !inFolder('src/cli')(path),
     breaches: (file) => mentioning(file, ['AbortSignal.any']),

@@ -89,8 +89,8 @@ describe('Leadership', () => {
     return Number.NEGATIVE_INFINITY;
   }
 
-  test('holds the lease that counting by hand gives, after any heartbeats and answers', () => {
-    fc.assert(
+  test('holds the lease that counting by hand gives, after any heartbeats and answers', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 7 }), fc.array(step, { maxLength: 60 }), (size, steps) => {
         const settings = settle(parseNodeId('a'), { cluster: { name: 'test', voters: VOTERS.slice(0, size) } });
         const leadership = new LeaderState(settings, settings.electorate);

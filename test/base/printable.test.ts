@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sanitizeRemoteText, shortLine } from '../../src/base/printable.js';
 
-test('remote text is bounded and printable, and relaying it changes nothing more', () => {
+test('remote text is bounded and printable, and relaying it changes nothing more', async () => {
   const unit = fc.constantFrom('a', ' ', '\n', '\u001b', '\u202e', '\u2028', '\u{e0001}', '😀', '\ud83d');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), fc.integer({ min: 1, max: 30 }), (text, maxLength) => {
       const sanitized = sanitizeRemoteText(text, maxLength);
       expect(sanitized.length).toBeLessThanOrEqual(maxLength);

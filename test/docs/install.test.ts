@@ -70,9 +70,9 @@ test('every image gives its user the folder for a volume', () => {
   }
 });
 
-test('the images run the newest version of Node.js that CI tests', () => {
+test('the images run the version of Node.js that CI tests', () => {
   const read = (path) => readFileSync(join(root, path), 'utf8');
-  const [, tested] = /use_tools node(\d+)/.exec(read('.ci/run'));
+  const [, tested] = /node-version: (\d+)/.exec(read('.github/workflows/ci.yml'));
   const images = ['deploy/docker/kv.Dockerfile', 'deploy/docker/voters.Dockerfile', 'docs/operations/deploying.md'];
   for (const path of images)
     expect(new Set(read(path).match(/(?<=^FROM node:)\d+/gm)), path).toEqual(new Set([tested]));

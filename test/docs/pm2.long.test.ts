@@ -10,7 +10,7 @@ import { toolFolder } from '../../scripts/install/install-package.mjs';
 import { codeOf, readPage } from './pages.js';
 import { UserProject } from './user-project.js';
 
-const VERSION = '7.0.4';
+const VERSION = '7.1.4';
 const HOME = toolFolder(`pm2-${VERSION}`);
 const WAIT = { timeout: 30_000, interval: 100 };
 const SERVICE = `

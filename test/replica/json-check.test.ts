@@ -1,6 +1,6 @@
 // JSON changes many values without an error. Those that lose content are refused, and the others keep working.
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { GraftError } from '../../src/base/errors.js';
 import { jsonCodec } from '../../src/replica/machine/json-codec.js';
@@ -97,7 +97,7 @@ test.each([
   expect(carry(command)).toEqual({ decoded: [stored], warnings: [] });
 });
 
-test('no JSON value is refused or warned about', () => {
-  const values = fc.sample(fc.json(), { numRuns: 50, seed: 1 }).map((text) => JSON.parse(text));
+test('no JSON value is refused or warned about', async () => {
+  const values = (await fc.sample(fc.json(), { numRuns: 50, seed: 1 })).map((text) => JSON.parse(text));
   expect(carry(...values)).toEqual({ decoded: values, warnings: [] });
 });

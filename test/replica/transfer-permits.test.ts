@@ -1,11 +1,11 @@
 // docs/internals/groups.md, rule G12, bounds.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TransferPermits } from '../../src/replica/limits/transfer-permits.js';
 
-test('every receiver has a transfer, at most one has two, and no permit is lost', () => {
+test('every receiver has a transfer, at most one has two, and no permit is lost', async () => {
   const steps = fc.array(fc.oneof(fc.constantFrom('a', 'b', 'c'), fc.nat(12)), { size: 'medium' });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (drawn) => {
       const [permits, all, open] = [new TransferPermits(2), [], new Map()];
       for (const step of drawn) {

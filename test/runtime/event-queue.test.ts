@@ -1,15 +1,15 @@
 /** The heap in the simulated clock, compared with a sorted array. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EventQueue, type QueuedEvent } from '../../src/runtime/event-queue.js';
 
-test('any mix of pushes, removals and pops leaves the queue in the order that a sorted array gives', () => {
+test('any mix of pushes, removals and pops leaves the queue in the order that a sorted array gives', async () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('push' as const), atMs: fc.integer({ min: 0, max: 9 }) }),
     fc.record({ kind: fc.constant('remove' as const), pick: fc.nat() }),
     fc.record({ kind: fc.constant('pop' as const) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const queue = new EventQueue();
       let naive: QueuedEvent[] = [];

@@ -5,7 +5,6 @@ import { ChildSignal, onAbort } from '../../src/runtime/timeouts.js';
 const listenerCount = (signal) => getEventListeners(signal, 'abort').length;
 
 test('the callers of a signal share one listener, which leaves with the last of them', () => {
-  // On Node.js 20, a derived signal leaves an entry in its source for good.
   using any = vi.spyOn(AbortSignal, 'any');
   const { signal } = new AbortController();
   signal.addEventListener('abort', { handleEvent() {} });

@@ -1,5 +1,5 @@
 // Rule 8: the wall time that ends a lease goes on while the machine sleeps, and is not moved by whoever sets the clock.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   type MachineClocks,
@@ -104,12 +104,12 @@ describe('wall time without its steps', () => {
     expect(gainedMs).toBe(400);
   });
 
-  test('loses no sleep, and little by each step, whatever happens; other processes read the same', () => {
+  test('loses no sleep, and little by each step, whatever happens; other processes read the same', async () => {
     const event = fc.record({
       what: fc.constantFrom<'run' | 'sleep' | 'set' | 'set back'>('run', 'sleep', 'set', 'set back'),
       ms: fc.double({ min: 0, max: 1000, noNaN: true }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 40 }), (events) => {
         const machine = new Machine();
         const wallTime = new SteplessWallTime(machine);

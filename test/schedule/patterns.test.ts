@@ -1,5 +1,5 @@
 import { Cron } from 'croner';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Timetable } from '../../src/schedule/core/schedule.js';
 import { nextScheduleStep } from '../../src/schedule/core/schedule-rules.js';
@@ -71,9 +71,9 @@ describe('the latest due run', () => {
     return step.kind === 'write' ? step.run?.atMs : undefined;
   }
 
-  test('is the one that listing all runs finds', () => {
+  test('is the one that listing all runs finds', async () => {
     const time = fc.integer({ min: 1, max: 300 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(time), time, (times, wallMs) => {
         times.sort((one, other) => one - other);
         const next = (afterMs: number) => times.find((atMs) => atMs > afterMs);

@@ -1,27 +1,13 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { loadSqliteDriver } from '../../src/sqlite/driver.js';
+import { scratchDirectory } from '../storage/scratch.js';
 
-test.each([
-  ['13.0.0', '9', '20.19.0', /install better-sqlite3@12 .* 13\.0\.0 would crash Node\.js 20\.19\.0/],
-  ['13.0.0', '9', '22.13.0', /install better-sqlite3@12 .* 13\.0\.0 would crash Node\.js 22\.13\.0/],
-  ['13.0.0', '10', '22.14.0', /install better-sqlite3@13, .*the addon was loaded/],
-  ['12.9.0', '9', '20.19.0', /install better-sqlite3@12 .*the addon was loaded/],
-])('better-sqlite3 %s is loaded only if Node-API %s of Node.js %s suffices', (version, napi, node, message) => {
-  const folder = mkdtempSync(join(tmpdir(), 'graft-node-api-'));
-  const versions = { ...process.versions, napi, node };
-  const spy = vi.spyOn(process, 'versions', 'get').mockReturnValue(versions);
-  onTestFinished(() => {
-    spy.mockRestore();
-    rmSync(folder, { recursive: true });
-  });
-  mkdirSync(join(folder, 'lib'));
-  writeFileSync(join(folder, 'package.json'), JSON.stringify({ name: 'better-sqlite3', version, main: 'lib' }));
-  writeFileSync(join(folder, 'lib/index.js'), 'throw new Error("the addon was loaded")');
+test('if better-sqlite3 does not load, the error has the cause and the version to install', async () => {
+  const file = join(await scratchDirectory(), 'driver.cjs');
+  writeFileSync(file, 'throw new Error("Could not locate the bindings file")');
 
-  expect(() => loadSqliteDriver(folder)).toThrow(
-    expect.objectContaining({ code: 'MISSING_PACKAGE', message: expect.stringMatching(message) }),
-  );
+  const message = expect.stringMatching(/install better-sqlite3@13, .*Could not locate the bindings file/);
+  expect(() => loadSqliteDriver(file)).toThrow(expect.objectContaining({ code: 'MISSING_PACKAGE', message }));
 });

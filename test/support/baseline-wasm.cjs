@@ -6,8 +6,8 @@
 const { subscribe, unsubscribe } = require('node:diagnostics_channel');
 
 const CONNECTIONS = ['net.client.socket', 'net.server.socket'];
-/** V8 complains on stderr about a flag that it lacks, so this is limited to the versions of Node.js that CI tests. */
-const hasFlags = /^(20|24)\./.test(process.versions.node);
+/** V8 complains on stderr about a flag that it lacks, so this is limited to the version of Node.js that CI tests. */
+const hasFlags = process.versions.node.startsWith('26.');
 
 function setFlags() {
   for (const channel of CONNECTIONS) unsubscribe(channel, setFlags);

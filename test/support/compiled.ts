@@ -3,7 +3,7 @@ import { compiledLibrary } from '../../scripts/build/compiled-library.mjs';
 let folder: string | undefined;
 
 /**
- * The directory of `src/` as JavaScript, for child processes: Node 20 runs no TypeScript, and no build is there to
+ * The directory of `src/` as JavaScript, for child processes: its imports name `.js` files, and no build is there to
  * rely on. Import from it by path, `${dir}/election/storage/file-log.js`. Compiled once per content.
  */
 export async function compiledSourceDir(): Promise<string> {

@@ -21,7 +21,7 @@ export function joinChunks(chunks: readonly Uint8Array[]): Uint8Array {
 
 export function* splitChunks(joined: Uint8Array): Generator<Uint8Array> {
   const bytes = Buffer.from(joined.buffer, joined.byteOffset, joined.length);
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + 4 + bytes.readUInt32BE(at);
     yield new Uint8Array(bytes.subarray(at + 4, end));
     at = end;

@@ -1,5 +1,5 @@
 /** The checker of histories finds every one that is not linearizable (Herlihy and Wing, 1990), and no other. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkHistory, checkRegisters, type RegisterOperation, seededRng } from '../../src/testing/index.js';
 
@@ -104,9 +104,9 @@ const operation = fc.oneof(
   fc.tuple(value, value, fc.boolean(), during).map(([old, next, succeeded, time]) => swap(old, next, succeeded, time)),
 );
 
-test('short histories of every kind are judged as a search through all orders judges them', () => {
+test('short histories of every kind are judged as a search through all orders judges them', async () => {
   const verdicts = { linearizable: 0, not: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 6 }), (history) => {
       const expected = isLinearizable(history);
       verdicts[expected ? 'linearizable' : 'not'] += 1;

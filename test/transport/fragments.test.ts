@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MAX_FRAGMENTED_BYTES, Reassembler, toFragments } from '../../src/transport/fragments.js';
 
@@ -12,9 +12,9 @@ test('a message that fits is sent as it is, so that older releases read it', () 
   expect(toFragments(message, 100)).toEqual([message]);
 });
 
-test('the fragments of several messages fit the limit, and may arrive in any order', () => {
+test('the fragments of several messages fit the limit, and may arrive in any order', async () => {
   const texts = fc.uniqueArray(fc.string({ minLength: 1, maxLength: 200, size: 'max' }), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, fc.integer({ min: 17, max: 80 }), fc.gen(), (sent, limit, draw) => {
       const payloads = sent.flatMap((text) => toFragments(Buffer.from(text), limit));
       expect(payloads.filter(({ length }) => length > limit)).toEqual([]);

@@ -1,5 +1,5 @@
 // The wire code that we generate reads and writes what protobufjs's own does, byte for byte, whatever the fields or bytes.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import { type Fields, type StaticType, staticProtobufjs } from '../../scripts/build/static-protobufjs.mjs';
@@ -176,8 +176,8 @@ function mappedValue(value: unknown, change: (value: unknown) => unknown): unkno
 describe.each(SUBJECTS)('$name', (subject) => {
   const { type, theirs } = subject;
 
-  test('with any fields is written and read as protobufjs writes and reads it', () => {
-    fc.assert(
+  test('with any fields is written and read as protobufjs writes and reads it', async () => {
+    await fc.assert(
       fc.property(arbitraryFields(type), (fields) => {
         const payload = theirs.encode(forProtobufjs(fields)).finish();
         expect(hex(write(subject, fields))).toBe(hex(payload));
@@ -206,7 +206,7 @@ describe.each(SUBJECTS)('$name', (subject) => {
     return payload;
   });
 
-  test('of any bytes is read or refused as protobufjs reads or refuses it', () => {
+  test('of any bytes is read or refused as protobufjs reads or refuses it', async () => {
     const outcomes = new Set<string>();
     const agree = fc.property(fc.oneof(changed, fc.uint8Array({ maxLength: 60 })), (payload) => {
       const outcome = (readWith: typeof read) => {
@@ -220,18 +220,18 @@ describe.each(SUBJECTS)('$name', (subject) => {
       outcomes.add(typeof expected);
       expect(outcome(read)).toEqual(expected);
     });
-    fc.assert(agree, { numRuns: rounds({ quick: 30, all: 150 }) });
+    await fc.assert(agree, { numRuns: rounds({ quick: 30, all: 150 }) });
     // With some seeds, a few payloads all have the same outcome.
-    if (outcomes.size < 2) fc.assert(agree, { numRuns: 600 });
+    if (outcomes.size < 2) await fc.assert(agree, { numRuns: 600 });
     // Bytes that are always refused, or never, would prove nothing.
     expect(outcomes).toEqual(new Set(['object', 'string']));
   });
 });
 
-test.each(MESSAGE_KINDS)('a %s of the core is what protobufjs would write of its fields', (kind) => {
+test.each(MESSAGE_KINDS)('a %s of the core is what protobufjs would write of its fields', async (kind) => {
   const name = kind === 'presence' ? 'voteResponse' : kind;
   const type = graft[`${name[0]?.toUpperCase()}${name.slice(1)}`.replace('PreVote', 'Vote') as keyof typeof graft];
-  fc.assert(
+  await fc.assert(
     fc.property<[Message]>(arbitraryMessages[kind], (message) => {
       for (const [payload, of] of [
         [encodeMessage(message), type],

@@ -4,10 +4,9 @@ import { HttpListener, type ListenAddress } from '../../transport/http/listener.
 import { UsageError } from '../exit.js';
 import { type FlagValues, parseListenAddress } from '../flags/flags.js';
 
-/** In order of preference. Only the first supports Node 20. */
+/** In order of preference. */
 const PROMETHEUS_CLIENTS = ['prom-client', '@prometheus-io/client'] as const;
-const INSTALL_ADVICE =
-  'needs a Prometheus client next to graft: npm install @prometheus-io/client (on Node.js 20: prom-client), and restart';
+const INSTALL_ADVICE = 'needs a Prometheus client next to graft: npm install @prometheus-io/client, and restart';
 /** Enough for a few Prometheus servers and orchestrators. */
 const MAX_CONNECTIONS = 64;
 

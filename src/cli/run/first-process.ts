@@ -22,7 +22,7 @@ export const FIRST_PROCESS_ADVICE =
   'the container with --init';
 
 /** What is needed to start this process again. */
-type Started = Pick<NodeJS.Process, 'pid' | 'execPath' | 'execArgv' | 'argv' | 'env'>;
+type Started = Pick<NodeJS.Process, 'pid' | 'execPath' | 'execArgv' | 'argv' | 'env' | 'execve'>;
 
 /**
  * If this is PID 1 of a container, replaces it with a shell that starts it again as a child.
@@ -30,16 +30,14 @@ type Started = Pick<NodeJS.Process, 'pid' | 'execPath' | 'execArgv' | 'argv' | '
  * PID 1 adopts all orphans, and each stays in the process table until it is reaped. Node.js reaps only its own
  * children. A program that fails once a minute and leaves a helper behind each time would fill the table within weeks.
  *
- * @returns true if this process has to remain PID 1. Replacing it needs `process.execve` (Node.js 22.15 or newer) and a
- *   shell, which not every image has.
+ * @returns true if this process has to remain PID 1. Replacing it needs a shell, which not every image has.
  */
 export function staysFirstProcess(self: Started = process): boolean {
   if (self.pid !== 1) return false;
-  const execve: unknown = Reflect.get(self, 'execve');
-  if (typeof execve !== 'function' || !isExecutableSync(SHELL)) return true;
+  if (!isExecutableSync(SHELL)) return true;
   const words = ['sh', '-c', INIT_SCRIPT, 'graft', self.execPath, ...self.execArgv, ...self.argv.slice(1)];
   // Does not return if it succeeds.
-  Reflect.apply(execve, self, [SHELL, words, self.env]);
+  self.execve?.(SHELL, words, self.env);
   return true;
 }
 

@@ -205,7 +205,7 @@ export class GroupBackups<Group> {
     const { signal } = options;
     const failures = new Map<NodeId, unknown>();
     const ranked = options.stale === true ? await this.#newestFirst(name, signal) : [];
-    for (let round = 1; ; ) {
+    for (let round = 1; ;) {
       signal?.throwIfAborted();
       assertOpen(this.#host, 'backup');
       if (catalogue.machine.awaited.has(name) && groups.get(name) === undefined) throw awaitsRestore(name);

@@ -142,7 +142,7 @@ async function readListings(log: RecoveringLog, clock: Clock): Promise<ListedGro
   const last = (view.positions.at(-1) ?? view.base).index;
   await withSnapshot(snapshotStreamsOf(log.stored), (snapshot) => state.restore(decodeState(clock, snapshot.read())));
   const pending: LogEntry[] = [];
-  for (let from = snapshotIndex + 1; from <= last; ) {
+  for (let from = snapshotIndex + 1; from <= last;) {
     for (const entry of await log.stored.read({ from, maxBytes: READ_BYTES })) {
       from = entry.index + 1;
       pending.push(entry);

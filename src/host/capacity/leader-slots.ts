@@ -1,5 +1,4 @@
 import type { ReplicaControl } from '../../replica/replica-control.js';
-import { deferred } from '../../runtime/deferred.js';
 import { untilAborted } from '../../runtime/timeouts.js';
 import { type HostTask, RANK, type Rank, type RationedQueue } from './rationed-queue.js';
 
@@ -21,7 +20,7 @@ export class LeaderSlots {
 
   /** Runs `action` when a slot is free. */
   async run(rank: Rank, signal: AbortSignal | undefined, action: (replica: ReplicaControl) => unknown): Promise<void> {
-    const { promise: granted, resolve: begin } = deferred();
+    const { promise: granted, resolve: begin } = Promise.withResolvers<void>();
     const task = { begin, isAdvancing: false };
     this.release();
     this.#queue.request(task, rank);

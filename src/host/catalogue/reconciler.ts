@@ -1,6 +1,5 @@
 import type { GraftError } from '../../base/errors.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
-import { deferred } from '../../runtime/deferred.js';
 import { StepLoop } from '../../runtime/step-loop.js';
 import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import { RANK, RationedQueue } from '../capacity/rationed-queue.js';
@@ -133,7 +132,7 @@ export class Reconciler {
     signal?.throwIfAborted();
     if (condition()) return true;
     if (this.#isStopped) return false;
-    const { promise: outcome, resolve: finish } = deferred<boolean>();
+    const { promise: outcome, resolve: finish } = Promise.withResolvers<boolean>();
     const check = (): void => {
       const isMet = condition();
       if (isMet || this.#isStopped) finish(isMet);

@@ -296,7 +296,7 @@ function placesIn(
   maxBytes: number,
 ): readonly PlacedEntries[] {
   const found: PlacedEntries[] = [];
-  for (let from = copy.firstBelow(end, next); from !== undefined; ) {
+  for (let from = copy.firstBelow(end, next); from !== undefined;) {
     const places = copy.placesFrom(from, maxBytes, end);
     for (const place of places) {
       if (place.address >= start) found.push(place);

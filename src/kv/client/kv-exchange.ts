@@ -106,7 +106,7 @@ export class KvExchange {
 
   async #readThrough(findEnd: LineSearch | undefined): Promise<Buffer> {
     const parts: Uint8Array[] = [];
-    for (let length = 0; length <= MAX_TEXT_BYTES; ) {
+    for (let length = 0; length <= MAX_TEXT_BYTES;) {
       const chunk = this.#unread ?? (this.#response && (await this.#wait(this.#response.read())));
       if (chunk === undefined) return Buffer.concat(parts);
       const end = findEnd === undefined ? 0 : chunk[findEnd](LINE_FEED) + 1;

@@ -1,6 +1,5 @@
 // The bytes that all clients of a node together hold in its memory, in each direction.
 import type { ServerResponse } from 'node:http';
-import { deferred } from '../../runtime/deferred.js';
 import { TimeLimit } from '../../runtime/timeouts.js';
 import { nodeBusy } from './kv-error.js';
 import type { KvLimits } from './kv-limits.js';
@@ -93,7 +92,10 @@ export class UnsentBytes {
     this.#held.set(response, bytes);
     this.#bytes += bytes - (counted ?? 0);
     if (this.#bytes < this.#limits.maxUnsentBytes) return;
-    this.#full ??= { ...deferred(), timer: new TimeLimit(this.#limits.slowReadersMs, () => this.#disconnectSlowest()) };
+    this.#full ??= {
+      ...Promise.withResolvers<void>(),
+      timer: new TimeLimit(this.#limits.slowReadersMs, () => this.#disconnectSlowest()),
+    };
   }
 
   #release(response: ServerResponse): void {

@@ -10,7 +10,6 @@ import { causeText, GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import type { Rng } from '../../base/random.js';
 import type { Clock, Timer } from '../../runtime/clock.js';
-import { deferred } from '../../runtime/deferred.js';
 import { onAbort, untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import type { MapEntry } from './map-calls.js';
 
@@ -246,7 +245,7 @@ class KeyQueue {
 
   /** Unlike `sleepUnlessAborted`, this lets the updates of many keys share a signal without a warning about its listeners. */
   async #sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const timer = this.#options.clock.setTimer(ms, resolve);
     try {
       await untilAborted(promise, signal);

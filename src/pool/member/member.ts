@@ -5,7 +5,6 @@ import type { Term } from '../../base/messages.js';
 import { diagnose, type Remedy } from '../../base/remedies.js';
 import type { Timers } from '../../runtime/clock.js';
 import { toCalendarMs } from '../../runtime/clock.js';
-import { deferred } from '../../runtime/deferred.js';
 import { type Deadline, StepLoop } from '../../runtime/step-loop.js';
 import { within } from '../../runtime/timeouts.js';
 import type { ScheduleStatus } from '../../schedule/core/schedule.js';
@@ -206,7 +205,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
   async flush(): Promise<void> {
     const isDone = this.#backend.watchReleases();
     if (isDone === undefined) return;
-    const { promise: done, resolve } = deferred();
+    const { promise: done, resolve } = Promise.withResolvers<void>();
     this.#flushes.set(resolve, isDone);
     await within(this.timers, this.#backend.promiseMs, done);
     this.#flushes.delete(resolve);
@@ -215,7 +214,7 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
   /** Resolves once this member leads nothing, has closed, or `isCancelled` after some step. */
   async untilLeadsNothing(isCancelled: () => boolean): Promise<void> {
     if (this.#ledCount === 0 || this.#loop.hasFailed) return;
-    const { promise: done, resolve } = deferred();
+    const { promise: done, resolve } = Promise.withResolvers<void>();
     this.#flushes.set(resolve, () => this.#ledCount === 0 || isCancelled());
     await done;
     this.#flushes.delete(resolve);

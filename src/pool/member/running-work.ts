@@ -1,6 +1,5 @@
 import { GraftError } from '../../base/errors.js';
 import type { Clock } from '../../runtime/clock.js';
-import { type Deferred, deferred } from '../../runtime/deferred.js';
 import { onAbort, untilAborted, within } from '../../runtime/timeouts.js';
 import type { TrackJob } from '../../schedule/job-attempt.js';
 import type { ElectionName } from '../core/ids.js';
@@ -41,7 +40,7 @@ export class RunningWork {
   readonly #overdue = new Map<ElectionName, OverdueRuns>();
   readonly #closed = new AbortController();
   #isDraining = false;
-  #drained: Deferred | undefined;
+  #drained: PromiseWithResolvers<void> | undefined;
 
   /** @param onChange called when {@link unfinished} may have changed. */
   constructor(clock: Clock, onChange: () => void) {
@@ -101,7 +100,7 @@ export class RunningWork {
   /** Resolves once all work has returned, or the member has resumed. */
   async untilDrained(): Promise<void> {
     if (!this.#isDraining || this.#isIdle) return;
-    this.#drained ??= deferred();
+    this.#drained ??= Promise.withResolvers<void>();
     await this.#drained.promise;
   }
 

@@ -1,7 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { describe } from '../../base/names.js';
 import { AsyncContext } from '../../runtime/async-context.js';
-import { type Deferred, deferred } from '../../runtime/deferred.js';
 import { onAbort } from '../../runtime/timeouts.js';
 import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.js';
 import type { Leadership, Work } from '../../runtime/work/leader-task.js';
@@ -58,7 +57,7 @@ export class ShardedWork {
   #stopping: Promise<void> | undefined;
   /** The error with which `lead()` rejects. */
   #failure: unknown;
-  #outcome: Deferred | undefined;
+  #outcome: PromiseWithResolvers<void> | undefined;
   #hasExplainedName = false;
 
   constructor(group: ShardGroup, work: ShardWork | NamedShardWork, options: LeadOptions, deps: ShardedWorkDeps) {
@@ -77,7 +76,7 @@ export class ShardedWork {
     const { signal } = this.#options;
     this.#join(this.#group);
     this.#blockUnfinished();
-    this.#outcome = deferred();
+    this.#outcome = Promise.withResolvers<void>();
     const stopListening = onAbort(signal, () => void this.stop('lead() was aborted'));
     try {
       await this.#outcome.promise;

@@ -4,7 +4,6 @@ import type { ClusterName, NodeId } from '../../base/names.js';
 import { diagnose } from '../../base/remedies.js';
 import type { RosterMember } from '../../election/core/seats.js';
 import { systemClock } from '../../runtime/clock.js';
-import { deferred } from '../../runtime/deferred.js';
 import { warn } from '../../runtime/warnings.js';
 import { rosterOf } from '../core/membership/roster.js';
 import type { SeatList } from '../core/membership/seats.js';
@@ -86,7 +85,7 @@ export class RecoveringLog implements AsyncDisposable {
       const text = 'storage does not declare format 2, so it could drop the id of the new cluster';
       throw new GraftError('INVALID_OPTION', `${text}: set format: 2 once it passes describeLogStorage`);
     }
-    const { promise: written, resolve: end } = deferred<GraftError | undefined>();
+    const { promise: written, resolve: end } = Promise.withResolvers<GraftError | undefined>();
     const ports = { createStorageId: () => drawStorageId(rng), written: () => end(undefined), failed: end };
     return new RecoveringLog(await parsed.open(ports), options, owner, written);
   }

@@ -1,5 +1,4 @@
 import type { NodeId } from '../../base/names.js';
-import { deferred } from '../../runtime/deferred.js';
 
 /** The right to send a snapshot, or a place in the queue for it. */
 export interface TransferPermit {
@@ -43,7 +42,7 @@ export class TransferPermits {
   /** Transfers that are `resuming` go first, since they hold files open on both sides. */
   request(to: NodeId, queue: 'beginning' | 'resuming'): TransferPermit {
     const receiver: Receiver = this.#receivers.get(to) ?? { held: 0, resuming: new Set(), beginning: new Set() };
-    const { promise: settled, resolve: settle } = deferred();
+    const { promise: settled, resolve: settle } = Promise.withResolvers<void>();
     const setHeld = (isHeld: boolean): void => {
       const change = Number(isHeld) - Number(permit.isHeld);
       receiver.held += change;

@@ -2,7 +2,6 @@ import type { GraftError } from '../../base/errors.js';
 import type { WriteNumber } from '../../base/messages.js';
 import type { NodeId } from '../../base/names.js';
 import { diagnose } from '../../base/remedies.js';
-import { deferred } from '../../runtime/deferred.js';
 import { rosterOf } from '../core/membership/roster.js';
 import type { Quarantine, SeatList } from '../core/membership/seats.js';
 import type { RaftEffect } from '../core/raft/raft-io.js';
@@ -42,7 +41,7 @@ export async function storeQuarantine(
   quarantine: Quarantine,
 ): Promise<boolean> {
   if (storage.format !== 2) return false;
-  const { promise: ended, resolve: end } = deferred<unknown>();
+  const { promise: ended, resolve: end } = Promise.withResolvers<unknown>();
   const log = await storage.open({ ...ports, written: end, failed: end });
   try {
     ports.checkReopened?.(log);

@@ -4,7 +4,6 @@ import type { Term } from '../../base/messages.js';
 import type { WorkState } from '../../base/states.js';
 import { AsyncContext } from '../async-context.js';
 import type { Timers } from '../clock.js';
-import { deferred } from '../deferred.js';
 import { within } from '../timeouts.js';
 
 /** A leadership, as the work under `lead()` receives it. */
@@ -63,7 +62,7 @@ export class LeaderTask {
   readonly #backoff: BackOff | undefined;
   /** That of the call of `lead()`, for the work and for the listeners of its signals. */
   readonly #context = new AsyncContext();
-  readonly #outcome = deferred();
+  readonly #outcome = Promise.withResolvers<void>();
   #abort: AbortController | undefined;
   #lost: AbortController | undefined;
   #running: Promise<void> | undefined;

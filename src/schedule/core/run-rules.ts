@@ -11,8 +11,7 @@ import {
 } from './schedule.js';
 
 export type RunOutcome =
-  | { readonly state: 'finished' | 'interrupted' }
-  | { readonly state: 'failed'; readonly error: string };
+  { readonly state: 'finished' | 'interrupted' } | { readonly state: 'failed'; readonly error: string };
 
 /** The backoff of retries stops doubling here. */
 const MAX_RETRY_DELAY_MS = 3_600_000;

@@ -1,5 +1,3 @@
-/// <reference lib="es2024.arraybuffer" />
-
 /** Larger buffers are not kept, so that a rare large write does not hold its memory forever. */
 const MAX_KEPT_BYTES = 4 * 1_048_576;
 /** What a quiet log keeps. */

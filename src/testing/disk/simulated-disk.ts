@@ -22,16 +22,7 @@ export type Passage = (step: WriteStep, apply: () => void) => Promise<void>;
  * `cleanUp` and `close` follow a failure or the end.
  */
 export type WriteStep =
-  | 'open'
-  | 'chmod'
-  | 'write'
-  | 'sync'
-  | 'rename'
-  | 'syncDirectory'
-  | 'overwrite'
-  | 'syncData'
-  | 'cleanUp'
-  | 'close';
+  'open' | 'chmod' | 'write' | 'sync' | 'rename' | 'syncDirectory' | 'overwrite' | 'syncData' | 'cleanUp' | 'close';
 
 const NOTHING: Readonly<Uint8Array> = new Uint8Array();
 const ROOT = '/';

@@ -4,7 +4,6 @@ import type { GraftError } from '../../base/errors.js';
 import type { Message, MessageKind } from '../../base/messages.js';
 import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../../base/names.js';
 import type { DriverContext, DriverPeer, NodeControls, RpcDriver } from '../../election/rpc-driver.js';
-import { deferred } from '../../runtime/deferred.js';
 import type { Inquirer } from '../../transport/control/inquirer.js';
 import { describeDifferences, isSame, roundOf, route } from './samples.js';
 
@@ -102,7 +101,7 @@ export class Bench {
   /** Waits until `condition` is true. Checks it after every message and report. */
   async until(condition: () => boolean, what: string): Promise<void> {
     if (condition()) return;
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const check = () => {
       if (condition()) resolve();
     };

@@ -212,7 +212,7 @@ export async function shrinkRun<Plan extends ScheduledPlan>(
   let chunk = Math.ceil(best.keep.length / 2);
   while (chunk >= 1) {
     let isShorter = false;
-    for (let from = 0; from < best.keep.length; ) {
+    for (let from = 0; from < best.keep.length;) {
       if (await stillFails(best.keep.toSpliced(from, chunk))) isShorter = true;
       else from += chunk;
     }

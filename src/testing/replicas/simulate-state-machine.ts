@@ -139,8 +139,7 @@ function validate<Command, Machine extends TestedMachine<Command>>(
 }
 
 type Checked<Command, Machine extends TestedMachine<Command>> =
-  | CheckedMachine<Command, Machine>
-  | CheckedDatabase<Command, Machine>;
+  CheckedMachine<Command, Machine> | CheckedDatabase<Command, Machine>;
 
 interface CheckedReplica<Command, Machine extends TestedMachine<Command>> extends ReplicaProgram {
   readonly replica: Replica<Command, unknown, Checked<Command, Machine>>;

@@ -13,7 +13,6 @@ import { type NodeBackend, type ServedSchedules, triggerServed } from '../../ele
 import { NodeReporter } from '../../election/node/node-reporter.js';
 import { type NodeStatus, StatusView } from '../../election/node/status.js';
 import { DeadlineTimer } from '../../runtime/deadline-timer.js';
-import { deferred } from '../../runtime/deferred.js';
 import { ownLocation } from '../../runtime/process-identity.js';
 import { within } from '../../runtime/timeouts.js';
 import { LeaderTasks } from '../../runtime/work/leader-tasks.js';
@@ -54,7 +53,7 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
   readonly #sharedStatus = new SharedStatus();
   readonly #link: WorkerLink;
   readonly #pulse: NodeJS.Timeout;
-  readonly #startOutcome = deferred();
+  readonly #startOutcome = Promise.withResolvers<void>();
   #joined: WorkerNodeFacts | undefined;
   #position: Position;
   #publishedSchedules: string | undefined;

@@ -64,10 +64,10 @@ export async function importUndici(importClient?: ImportUndici): Promise<UndiciL
     else module = await import('undici' as string);
   } catch (cause) {
     const why = causeText(cause);
-    throw new GraftError('DRIVER_FAILED', `the HTTP client does not load: npm install undici@7 (${why})`, { cause });
+    throw new GraftError('DRIVER_FAILED', `the HTTP client does not load: npm install undici@8 (${why})`, { cause });
   }
   if (isUndici(module)) return module;
-  throw new GraftError('DRIVER_FAILED', 'the installed undici has no Pool and buildConnector: npm install undici@7');
+  throw new GraftError('DRIVER_FAILED', 'the installed undici has no Pool and buildConnector: npm install undici@8');
 }
 
 function isUndici(module: unknown): module is UndiciLike {

@@ -1,5 +1,4 @@
 import { GraftError, isError } from '../../base/errors.js';
-import { deferred } from '../../runtime/deferred.js';
 import type { NatsConnectionLike, NatsStatusLike } from './connection-like.js';
 
 /** A server error explains a disconnect that follows within this time: a server says why, and then hangs up. */
@@ -36,7 +35,7 @@ interface ConnectionListener {
 export class ConnectionMonitor {
   readonly #connection: NatsConnectionLike;
   readonly #closed: Promise<unknown>;
-  #reconnect = deferred();
+  #reconnect = Promise.withResolvers<void>();
   /** Listeners must be removable: the connection may long outlive them, and must not keep them in memory. */
   readonly #listeners = new Set<ConnectionListener>();
   #isWatching = false;
@@ -102,7 +101,7 @@ export class ConnectionMonitor {
       else if (status.type === 'reconnect') {
         this.#isUp = true;
         this.#reconnect.resolve();
-        this.#reconnect = deferred();
+        this.#reconnect = Promise.withResolvers<void>();
         for (const listener of this.#listeners) listener.reconnected?.();
       }
       // Leaving the loop is the only public way to end the iterator. That takes one more event, which is harmless.

@@ -56,14 +56,14 @@ test('twin: without the shell it leaves a dead process after each run', async ()
 describe('the first process of a container', () => {
   const started = { execPath: '/bin/node', execArgv: ['--no-warnings'], argv: ['/bin/node', '/graft', 'run'], env: {} };
 
-  test('is replaced by the shell if Node.js can do that, and starts again behind it with the same arguments', () => {
+  test('is replaced by the shell, and starts again behind it with the same arguments', () => {
     const execve = vi.fn();
     staysFirstProcess({ ...started, pid: 1, ...{ execve } });
     const words = ['sh', '-c', INIT_SCRIPT, 'graft', '/bin/node', '--no-warnings', '/graft', 'run'];
     expect(execve).toHaveBeenCalledExactlyOnceWith('/bin/sh', words, {});
   });
 
-  test('stays the first process if Node.js cannot, and says so; other processes change nothing', () => {
+  test('says if it is still the first process; other processes change nothing', () => {
     const execve = vi.fn();
     expect(staysFirstProcess({ ...started, pid: 1 })).toBe(true);
     expect(staysFirstProcess({ ...started, pid: 2, ...{ execve } })).toBe(false);

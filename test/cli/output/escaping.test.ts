@@ -1,4 +1,5 @@
 // Text from users and other processes stays text in logs and on terminals.
+
 import { Console } from 'node:console';
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
@@ -9,6 +10,7 @@ import { systemClock } from '../../../src/runtime/clock.js';
 import { lineWriter } from '../../../src/runtime/logger.js';
 import { Reporter } from '../../../src/runtime/reporter.js';
 import { recordWarnings } from '../../support/warnings.js';
+import { takeText } from '../../support/written.js';
 import { graftHere } from '../graft-here.js';
 
 const RAW = 'größe\r\n    at forged\u001b[2J\u009b\u202e';
@@ -19,7 +21,7 @@ const options = { clock: systemClock, events: { asyncError: true } } as const;
 test('an error of the work is one line on a console, followed by the frames of its stack', () => {
   const stream = new PassThrough();
   new Reporter({ ...options, name: 'graft', writeLine: lineWriter(new Console(stream)) }).report(failure());
-  const [first, second, frame] = String(stream.read()).split('\n');
+  const [first, second, frame] = takeText(stream).split('\n');
   expect([first, second]).toEqual([`graft: WORK_FAILED: the work failed: ${ESCAPED}`, `Error: ${ESCAPED}`]);
   expect(frame).toMatch(/^ +at .*escaping.test/);
 });
@@ -43,13 +45,13 @@ test('a terminal escapes results, notes and screens, and keeps its own colours',
   terminal.result({}, [line]);
   terminal.note(RAW);
   terminal.repaint([line]);
-  expect(String(stream.read())).toBe(`${shown}${ESCAPED}\n\u001b[H\u001b[J${shown}`);
+  expect(takeText(stream)).toBe(`${shown}${ESCAPED}\n\u001b[H\u001b[J${shown}`);
 });
 
 test('escaped JSON keeps its meaning', () => {
   const { terminal, stream } = terminalWith(true);
   terminal.result({ text: RAW }, []);
-  const line = String(stream.read());
+  const line = takeText(stream);
   expect([line, JSON.parse(line)]).toEqual([`{"text":"${ESCAPED}"}\n`, { text: RAW }]);
 });
 

@@ -11,6 +11,7 @@ import { EventLoopDelay } from '../../../src/election/node/event-loop-delay.js';
 import { describeBlock } from '../../../src/pool/member/member.js';
 import { lineWriter } from '../../../src/runtime/logger.js';
 import { Reporter } from '../../../src/runtime/reporter.js';
+import { takeText } from '../../support/written.js';
 
 function command(json = false) {
   const stream = new PassThrough();
@@ -19,7 +20,7 @@ function command(json = false) {
   const clock = { atMs: 0, nowMs: () => clock.atMs };
   const writeLine = lineWriter(terminalLogger(terminal));
   const { report } = new Reporter({ clock, events: { asyncError: true }, writeLine, name: 'graft a' });
-  return { terminal, clock, report, printed: () => String(stream.read()) };
+  return { terminal, clock, report, printed: () => takeText(stream) };
 }
 
 test('a report keeps its numbers and the count of suppressed ones, and names a flag', () => {

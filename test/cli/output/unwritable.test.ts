@@ -1,4 +1,5 @@
 // A command whose result cannot be written fails, unless the reader has chosen to leave.
+
 import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
@@ -8,13 +9,14 @@ import { runProgram } from '../../../src/cli/program.js';
 import { ReplicaHost } from '../../../src/replica/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
+import { takeText } from '../../support/written.js';
 import { HttpCluster } from '../../transport/http/http-cluster.js';
 
 async function graftInto(out: Writable, line: string): Promise<{ code: number; stderr: string }> {
   const error = new PassThrough();
   const streams = { out: new Output(out), error: new Output(error) };
   const code = await runProgram({ args: line.split(' '), env: {}, ...streams, onExitRequest: () => () => undefined });
-  return { code, stderr: String(error.read() ?? '') };
+  return { code, stderr: takeText(error) };
 }
 
 async function readOnlyFile(): Promise<Writable> {

@@ -1,5 +1,5 @@
 // A program does not outlive its lease: the decision, and its timing (docs/reference/cli.md, what it promises).
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { leaseLeftMs } from '../../../src/base/lease.js';
 import {
@@ -85,9 +85,9 @@ describe('a program under a lease', () => {
     );
   });
 
-  test('never runs within killMs of the end of its lease, by either clock', () => {
+  test('never runs within killMs of the end of its lease, by either clock', async () => {
     const clock = fc.integer({ min: 0, max: 2_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(clock, clock, clock, clock, (endMs, endWallMs, nowMs, nowWallMs) => {
         const deadline = {
           leaseEnd: { monotonicMs: endMs, wallMs: endWallMs },

@@ -1,4 +1,5 @@
 // graft status fits a terminal, and keeps every field in a pipe.
+
 import { PassThrough } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
@@ -7,6 +8,7 @@ import { Output } from '../../../src/cli/output/output.js';
 import { Terminal } from '../../../src/cli/output/terminal.js';
 import { statusLines } from '../../../src/cli/text/cluster-text.js';
 import { electionLines, overviewLines } from '../../../src/cli/text/pool-text.js';
+import { takeText } from '../../support/written.js';
 import { hosting, nightly, poolOf, RUN_MS, replicasOf } from '../health/deployments.js';
 
 /** Returns what the reader sees. Without `columns`, the output is a pipe. */
@@ -17,7 +19,7 @@ function printed(render, columns?: number): string {
   stream.cork();
   terminal.result({}, render(terminal));
   stream.uncork();
-  return stripVTControlCharacters(String(stream.read()));
+  return stripVTControlCharacters(takeText(stream));
 }
 
 const error = 'the mail server has refused the connection '.repeat(4).trim();

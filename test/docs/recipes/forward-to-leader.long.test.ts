@@ -94,7 +94,7 @@ describe.each(['pool', 'node'])('with a %s', (kind) => {
   test("with the header's shutdown, the leader exits and no forwarded request fails", async () => {
     const { leader, follower, token } = await startInstances(kind);
     const keepPosting = async () => {
-      for (let latest = token; latest === token; ) {
+      for (let latest = token; latest === token;) {
         const response = await follower.post('/order');
         expect(response.status).toBe(201);
         latest = (await response.json()).token;
@@ -114,7 +114,7 @@ describe.each(['pool', 'node'])('with a %s', (kind) => {
     const { leader, follower, other, token, handlersOf } = await startInstances(kind);
     const paths: string[] = [];
     const keepPosting = async ({ post }) => {
-      for (let latest = token; latest === token; ) {
+      for (let latest = token; latest === token;) {
         const response = await post(paths[paths.push(`/order-${paths.length}`) - 1]);
         expect(response.status).toBe(201);
         latest = (await response.json()).token;

@@ -314,8 +314,8 @@ function take(
 }
 
 describe.each(NODES)('%s', (_name, make) => {
-  test('never throws, keeps terms, order and alternation, and never wakes itself for ever at one instant', () => {
-    fc.assert(
+  test('never throws, keeps terms, order and alternation, and never wakes itself for ever at one instant', async () => {
+    await fc.assert(
       fc.property(moves, fc.double({ min: 0, max: 0.999, noNaN: true }), (given, draw) => {
         const subject = make(draw);
         const books = new Books(subject);

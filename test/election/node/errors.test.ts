@@ -1,5 +1,5 @@
 /** Nothing that arrives can crash a node, stop its timers or grow its memory without bound (rule 15, interop mode). */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import type { Message } from '../../../src/base/messages.js';
 import { type NodeId, parseNodeId } from '../../../src/base/names.js';
@@ -127,7 +127,7 @@ describe('hostile input', () => {
 
   test('whatever is injected, valid or garbage: gains and losses alternate, terms never go back, errors are bounded, close works', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.tuple(fc.oneof(message, fc.uint8Array({ maxLength: 60 })), fc.nat(400)), { maxLength: 60 }),
         async (injections) => {
           const sim = new Sim();

@@ -112,7 +112,7 @@ async function blocked(peer: NodeProcess, ms: number): Promise<Told> {
 /** Collects the reports about a series of blocks. */
 async function measured(peer: NodeProcess, { ms, times }: { ms: number; times: number }): Promise<readonly Told[]> {
   const all = (): readonly Told[] => peer.told.filter(({ kind }) => kind === 'measured');
-  for (let done = 0; done < times; ) {
+  for (let done = 0; done < times;) {
     peer.measure(ms);
     done += 1;
     await vi.waitFor(() => expect(all()).toHaveLength(done), LIMIT);
@@ -124,7 +124,7 @@ async function measured(peer: NodeProcess, { ms, times }: { ms: number; times: n
 async function blockHeir(peers: Map<string, NodeProcess>): Promise<readonly (string | undefined)[]> {
   const [lead, follow] = [of(peers, 'lead'), of(peers, 'follow')];
   const states: (string | undefined)[] = [];
-  for (let calm = 0; calm < 5; ) {
+  for (let calm = 0; calm < 5;) {
     const before = follow.told.length;
     lead.heard.longestSilenceMs = 0;
     await blocked(follow, 600);

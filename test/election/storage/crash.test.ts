@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
 import { FileLog } from '../../../src/election/storage/file-log.js';
@@ -119,7 +119,7 @@ test(`${LANES * KILLS_PER_LANE} times, a process killed at a random instant of s
 async function killRepeatedly(): Promise<void> {
   const path = await logWith({ ...before, term: 0 });
   let term = 0;
-  for (const delayMs of fc.sample(fc.double({ min: 0, max: 8, noNaN: true }), KILLS_PER_LANE)) {
+  for (const delayMs of await fc.sample(fc.double({ min: 0, max: 8, noNaN: true }), KILLS_PER_LANE)) {
     const owner = await LogProcess.start(path);
     // It reads what the one before it left, whose lock it takes over.
     expect(await owner.ask({ do: 'open' })).toEqual({ ok: { ...before, term } });

@@ -1,7 +1,7 @@
 /** Graft's envelope, in which a log file keeps a state (docs/internals/election.md, section 5). */
 
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/election/storage/format.js';
@@ -199,16 +199,16 @@ describe('a state of ours', () => {
     isNew: fc.boolean(),
   });
 
-  test('is read as it was written, whatever it is', () => {
-    fc.assert(
+  test('is read as it was written, whatever it is', async () => {
+    await fc.assert(
       fc.property(states, (state) => {
         expect(decode(encode(state))).toEqual(state);
       }),
     );
   });
 
-  test('with any one bit of its file flipped is refused, or read as it was', () => {
-    fc.assert(
+  test('with any one bit of its file flipped is refused, or read as it was', async () => {
+    await fc.assert(
       fc.property(states, (state) => {
         const bytes = encode(state);
         for (let bit = 0; bit < bytes.length * 8; bit += 1) expectSameOrRefused(flipped(bytes, bit), state);

@@ -1,7 +1,7 @@
 /** The bytes of a log file that saves are written over: rule 1. */
 
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
 import {
@@ -89,8 +89,8 @@ describe('the image of a log file', () => {
     expect(decodeImage(bytes, 'graft.log')).toEqual({ state: long, save: undefined, isOurs: false });
   });
 
-  test('holds the longest state that fits, whatever it is, or is none', () => {
-    fc.assert(
+  test('holds the longest state that fits, whatever it is, or is none', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 2_000, max: 3_200 }), fc.nat(), (length, term) => {
         const state = { term, votedFor: 'x'.repeat(length), nodeId, isNew: true };
         const { bytes, save } = encodeImage(state);
@@ -113,8 +113,8 @@ describe('the image of a log file', () => {
 });
 
 describe('a write that a crash tore', () => {
-  test('leaves the old state or the new, whatever reached the disk', () => {
-    fc.assert(
+  test('leaves the old state or the new, whatever reached the disk', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 4 }), tears, (saves, written) => {
         expect([saves, saves + 1]).toContain(read(over(imageAfter(saves), saves + 1, written)));
       }),
@@ -122,8 +122,8 @@ describe('a write that a crash tore', () => {
     );
   });
 
-  test('twice in a row, when the next write is made where the first image says, leaves one of the three', () => {
-    fc.assert(
+  test('twice in a row, when the next write is made where the first image says, leaves one of the three', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 4 }), tears, tears, (saves, first, second) => {
         const torn = over(imageAfter(saves), saves + 1, first);
         const { state, save } = decodeImage(torn, 'graft.log');

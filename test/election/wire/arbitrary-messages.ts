@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Message, MessageKind } from '../../../src/base/messages.js';
 import type { NodeId } from '../../../src/base/names.js';
 

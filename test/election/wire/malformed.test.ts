@@ -1,5 +1,5 @@
 // A malformed message is refused with MALFORMED_MESSAGE, and nothing else happens (rule 15, interop mode).
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Fields, type StaticType, staticProtobufjs } from '../../../scripts/build/static-protobufjs.mjs';
 import { GraftError } from '../../../src/base/errors.js';
@@ -226,8 +226,8 @@ describe('whatever the bytes, a decoder returns a message or throws MALFORMED_ME
     }
   }
 
-  test.each(MESSAGE_KINDS)('random bytes for a %s', (kind) => {
-    fc.assert(
+  test.each(MESSAGE_KINDS)('random bytes for a %s', async (kind) => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         survives(() => decodeMessage(kind, bytes));
         survives(() => decodeFrame(bytes));
@@ -236,7 +236,7 @@ describe('whatever the bytes, a decoder returns a message or throws MALFORMED_ME
     );
   });
 
-  test.each(MESSAGE_KINDS)('a %s that was changed, cut or lengthened on its way', (kind) => {
+  test.each(MESSAGE_KINDS)('a %s that was changed, cut or lengthened on its way', async (kind) => {
     const outcomes = new Set<boolean>();
     const damage = fc.record({
       at: fc.nat({ max: 400 }),
@@ -244,7 +244,7 @@ describe('whatever the bytes, a decoder returns a message or throws MALFORMED_ME
       cut: fc.nat({ max: 10 }),
       tail: fc.uint8Array({ maxLength: 10 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property<[Message, { at: number; bit: number; cut: number; tail: Uint8Array }]>(
         arbitraryMessages[kind],
         damage,

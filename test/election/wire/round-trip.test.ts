@@ -1,5 +1,5 @@
 // Every message survives the wire, and plain graft peers read their part of it (docs/internals/formats.md).
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import type { Message } from '../../../src/base/messages.js';
@@ -7,16 +7,16 @@ import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../..
 import { arbitraryMessages, MESSAGE_KINDS } from './arbitrary-messages.js';
 
 describe('any message comes back as it was', () => {
-  test.each(MESSAGE_KINDS)('%s, on a channel of its kind', (kind) => {
-    fc.assert(
+  test.each(MESSAGE_KINDS)('%s, on a channel of its kind', async (kind) => {
+    await fc.assert(
       fc.property<[Message]>(arbitraryMessages[kind], (message) => {
         expect(decodeMessage(kind, encodeMessage(message))).toStrictEqual(message);
       }),
     );
   });
 
-  test.each(MESSAGE_KINDS)('%s, in a frame', (kind) => {
-    fc.assert(
+  test.each(MESSAGE_KINDS)('%s, in a frame', async (kind) => {
+    await fc.assert(
       fc.property<[Message]>(arbitraryMessages[kind], (message) => {
         expect(decodeFrame(encodeFrame(message))).toStrictEqual(message);
       }),
@@ -24,9 +24,9 @@ describe('any message comes back as it was', () => {
   });
 });
 
-test('a decoded position keeps its bytes when the transport uses the memory of the payload again', () => {
+test('a decoded position keeps its bytes when the transport uses the memory of the payload again', async () => {
   const position = new Uint8Array([1, 2, 3]);
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryMessages.voteRequest, fc.boolean(), (request, asBuffer) => {
       const payload = encodeMessage({ ...request, position });
       // A Node Buffer takes another path through protobufjs than a plain array of bytes does.
@@ -38,8 +38,8 @@ test('a decoded position keeps its bytes when the transport uses the memory of t
   );
 });
 
-test('an empty position is no position', () => {
-  fc.assert(
+test('an empty position is no position', async () => {
+  await fc.assert(
     fc.property(arbitraryMessages.preVoteRequest, (request) => {
       const decoded = decodeMessage('preVoteRequest', encodeMessage({ ...request, position: new Uint8Array(0) }));
       expect(decoded).toStrictEqual({ ...request, position: undefined });
@@ -61,8 +61,8 @@ describe('a decoder that knows only the three messages of plain graft reads its 
     return schema.toObject(schema.decode(payload), { longs: Number, defaults: true });
   }
 
-  test('VoteRequest', () => {
-    fc.assert(
+  test('VoteRequest', async () => {
+    await fc.assert(
       fc.property(fc.oneof(arbitraryMessages.voteRequest, arbitraryMessages.preVoteRequest), (message) => {
         const fields = readPlain('VoteRequest', encodeMessage(message));
         expect({ ...fields, CurrentState: [...(fields['CurrentState'] as Uint8Array)] }).toEqual({
@@ -74,8 +74,8 @@ describe('a decoder that knows only the three messages of plain graft reads its 
     );
   });
 
-  test('VoteResponse', () => {
-    fc.assert(
+  test('VoteResponse', async () => {
+    await fc.assert(
       fc.property(arbitraryMessages.voteResponse, (message) => {
         const fields = readPlain('VoteResponse', encodeMessage(message));
         expect(fields).toEqual({ Term: message.term, Granted: message.granted });
@@ -83,8 +83,8 @@ describe('a decoder that knows only the three messages of plain graft reads its 
     );
   });
 
-  test('Heartbeat', () => {
-    fc.assert(
+  test('Heartbeat', async () => {
+    await fc.assert(
       fc.property(arbitraryMessages.heartbeat, (message) => {
         const fields = readPlain('Heartbeat', encodeMessage(message));
         expect(fields).toEqual({ Term: message.term, Leader: message.leader });

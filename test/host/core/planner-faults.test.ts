@@ -25,7 +25,7 @@ function proposals(listings, { ids = 'abcde', silent = '', full = '', retiring =
   };
   const core = new HostCore(facts, { placement: { ...profiles[0], repairAfterMs: 1_000, usesCopies: true } });
   const targets: string[] = [];
-  for (let nowMs = 0; nowMs < 5_000; ) {
+  for (let nowMs = 0; nowMs < 5_000;) {
     const outcome = core.handle({ kind: 'changed' }, nowMs);
     const command = outcome.effects[0]?.request.command;
     if (command) targets.push(command.changes[0].voters.join(''));

@@ -1,5 +1,5 @@
 // docs/internals/groups.md, rules G22, G23 and G25, at sizes for which running the groups would take too long.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { CatalogueMachine } from '../../../src/host/catalogue/catalogue-machine.js';
 import { PlacementPlan } from '../../../src/host/core/placement-plan.js';
@@ -31,7 +31,7 @@ test('32 hosts share their groups evenly, and all others take part in the repair
   expect([planner.copies, fewestZones(planner)]).toEqual([[...Array(31).fill(192), 0], 3]);
 });
 
-test('with any zones, planning ends with the most zones for each group, and even hosts in each zone', () => {
+test('with any zones, planning ends with the most zones for each group, and even hosts in each zone', async () => {
   const zones = fc.array(fc.constantFrom(...'ensw'), { minLength: 6, maxLength: 12 });
   const property = fc.property(
     zones,
@@ -45,7 +45,7 @@ test('with any zones, planning ends with the most zones for each group, and even
         expect(gapOf(planner.copies.filter((_, at) => all[at] === zone))).toBeLessThan(2);
     },
   );
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test('a host gets no more copies than its limit, and none while it is full', () => {

@@ -1,5 +1,5 @@
 // The bundles between hosts. test/wire/agreement.test.ts compares their generated code with protobufjs's.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
 import { MAX_NOTICES } from '../../../src/host/core/covers/messages.js';
@@ -50,8 +50,8 @@ function withNotices(length: number): Bundle {
   return { ...LARGEST, answer: { ...ANSWER, notices: Array(length).fill(notice) } };
 }
 
-test('any bundle is read as it was written', () => {
-  fc.assert(
+test('any bundle is read as it was written', async () => {
+  await fc.assert(
     fc.property(bundles, (bundle) => {
       expect(decodeBundle(new Uint8Array(encodeBundle(bundle)))).toEqual(bundle);
     }),

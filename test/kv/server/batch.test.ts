@@ -4,7 +4,6 @@ import { text } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
 import { UnsentBytes } from '../../../src/kv/server/client-bytes.js';
 import { KvAccess } from '../../../src/kv/server/kv-access.js';
-import { deferred } from '../../../src/runtime/deferred.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { serve, until } from './served-map.js';
 
@@ -60,7 +59,7 @@ test('a read-only token reads, and writes nothing', async () => {
 });
 
 test('calls count against the budget for bodies until their batch is answered', async () => {
-  const [node, gate] = [await serve({ maxBodyBytes: 50_000 }), deferred()];
+  const [node, gate] = [await serve({ maxBodyBytes: 50_000 }), Promise.withResolvers<void>()];
   const batch = Array(10).fill(GET);
   node.state.gate = vi.fn(() => gate.promise);
   const first = statusesOf(node, batch);

@@ -22,7 +22,7 @@ describe('a listing', () => {
       const keys = ['a b', 'a b>', 'a+', 'a+%&=#', 'a+/../x', 'a+ä'];
       for (const key of ['b', ...keys.toReversed(), 'a']) apply({ key, value: 'v' });
       const pages: string[][] = [];
-      for (let url: string | undefined = `/kv?prefix=a+&limit=${limit}`; url !== undefined; ) {
+      for (let url: string | undefined = `/kv?prefix=a+&limit=${limit}`; url !== undefined;) {
         const response = await open(`GET ${url}`);
         expect(response.headers['graft-version']).toBe('8');
         pages.push(parseLines(await text(response)).map(({ key }) => key));
@@ -158,7 +158,7 @@ describe('writing lines', () => {
   test('lets the event loop turn before all streams are served', async () => {
     const [turns, order] = [new Turns(), [] as string[]];
     const slow = () => {
-      for (const endMs = performance.now() + 11; performance.now() < endMs; );
+      for (const endMs = performance.now() + 11; performance.now() < endMs;);
       order.push('stream');
     };
     const all = Promise.all([turns.run(slow), turns.run(slow)]);

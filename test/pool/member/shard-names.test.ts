@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { givenShardName, storedShardName } from '../../../src/pool/core/shard-names.js';
 import { PoolSim } from '../pool-sim.js';
 
 const idle = () => undefined;
 
-test('a name of release 0.3 is stored as it is, and no other name is stored like one', () => {
-  fc.assert(
+test('a name of release 0.3 is stored as it is, and no other name is stored like one', async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.stringMatching(/^[!-~]{1,64}$/), fc.stringMatching(/^[_2e5f.]{1,64}$/)), (name) => {
       const stored = storedShardName(name);
       if (/^[\w-]+$/.test(name)) expect(stored).toBe(name);

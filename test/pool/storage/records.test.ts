@@ -1,12 +1,12 @@
 /** A voter reads exactly what it has written (rule P2, memory). */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeRecords, encodeRecords } from '../../../src/pool/storage/records.js';
 import { arbitraryRecords } from '../wire/arbitrary-messages.js';
 import { header } from './scenes.js';
 
-test('any records, with or without a header', () => {
-  fc.assert(
+test('any records, with or without a header', async () => {
+  await fc.assert(
     fc.property(fc.constantFrom(undefined, header), fc.array(arbitraryRecords), (whose, records) => {
       expect(decodeRecords(encodeRecords({ header: whose, records }))).toEqual({ header: whose, records });
     }),

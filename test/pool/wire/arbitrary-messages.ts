@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isNodeId, type NodeId } from '../../../src/base/names.js';
 import { isElectionName, isPoolName } from '../../../src/pool/core/ids.js';
 import type { PoolMessage } from '../../../src/pool/core/messages.js';

@@ -1,6 +1,6 @@
 /** Messages are decoded as they were sent. Everything else is refused (rule P11, limits). */
 import { readFile } from 'node:fs/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import { type StaticType, staticProtobufjs } from '../../../scripts/build/static-protobufjs.mjs';
@@ -22,8 +22,8 @@ function payloadOf(fields: Parameters<StaticType['encode']>[0]): Uint8Array {
   return PoolMessage.encode(fields).finish();
 }
 
-test.each(Object.entries(arbitraryPoolMessages))('any %s is decoded as it was sent', (_kind, messages) => {
-  fc.assert(
+test.each(Object.entries(arbitraryPoolMessages))('any %s is decoded as it was sent', async (_kind, messages) => {
+  await fc.assert(
     fc.property(messages, (message) => {
       expect(decodePoolMessage(encodePoolMessage(message))).toEqual(message);
     }),
@@ -41,8 +41,8 @@ test.each([
   );
 });
 
-test('a promise is sent in whole milliseconds, and never longer than it is kept', () => {
-  fc.assert(
+test('a promise is sent in whole milliseconds, and never longer than it is kept', async () => {
+  await fc.assert(
     fc.property(
       arbitraryPoolMessages.answer,
       fc.double({ min: 50, max: 600_000, noNaN: true }),
@@ -114,14 +114,14 @@ describe('is refused with the reason:', () => {
   });
 });
 
-test('any bytes are a message or MALFORMED_MESSAGE', () => {
+test('any bytes are a message or MALFORMED_MESSAGE', async () => {
   const anyMessage = fc.oneof(...Object.values(arbitraryPoolMessages));
   const changed = fc.tuple(anyMessage, fc.nat(), fc.uint8Array({ maxLength: 3 })).map(([message, at, put]) => {
     const payload = Uint8Array.from(encodePoolMessage(message));
     payload.set(put.subarray(0, payload.length), at % Math.max(1, payload.length - put.length));
     return payload;
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(changed, fc.uint8Array({ maxLength: 80 })), (payload) => {
       try {
         decodePoolMessage(payload);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isNodeId, type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import type { CommandBatch, ReplicaMessage } from '../../../src/replica/core/replication/messages.js';
@@ -137,7 +137,7 @@ async function openReceiver(): Promise<(payload: Uint8Array) => ReplicaMessage |
 describe.each(Object.entries(messages))('%s', (_kind, message: fc.Arbitrary<ReplicaMessage>) => {
   test('arrives as it was sent, and shares no memory with the payload of an ordinary driver', async () => {
     const receive = await openReceiver();
-    fc.assert(
+    await fc.assert(
       fc.property(message, (sent) => {
         // A part of a larger buffer would be copied with any driver.
         const payload = new Uint8Array(encodeReplicaMessage(sent));
@@ -149,8 +149,8 @@ describe.each(Object.entries(messages))('%s', (_kind, message: fc.Arbitrary<Repl
   });
 });
 
-test('a command is in the log as it was proposed', () => {
-  fc.assert(
+test('a command is in the log as it was proposed', async () => {
+  await fc.assert(
     fc.property(batch, (proposed) => {
       expect(decodeCommandBatch(encodeCommandBatches([proposed], proposed.timeMs)[0] ?? new Uint8Array())).toEqual(
         proposed,
@@ -162,8 +162,8 @@ test('a command is in the log as it was proposed', () => {
 test.each([
   ['message', decodeReplicaMessage],
   ['command', decodeCommandBatch],
-])('bytes that are no %s are malformed, and nothing else happens', (_what, decode) => {
-  fc.assert(
+])('bytes that are no %s are malformed, and nothing else happens', async (_what, decode) => {
+  await fc.assert(
     fc.property(bytes, (payload) => {
       try {
         decode(payload);
@@ -189,8 +189,8 @@ test('a message of a kind that this version does not know is malformed', () => {
   expect(() => decodeReplicaMessage(new Uint8Array())).toThrow(/a message of a kind that this version knows/);
 });
 
-test('a later release can say in an acknowledgement which versions it knows: this one reads past the field', () => {
-  fc.assert(
+test('a later release can say in an acknowledgement which versions it knows: this one reads past the field', async () => {
+  await fc.assert(
     fc.property(messages.acknowledgement, (any) => {
       // With a short id, the length of the message takes one byte.
       const sent = { ...any, voter: parseNodeId('a') };

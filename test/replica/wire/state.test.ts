@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseNodeId } from '../../../src/base/names.js';
 import { decodeStateHeader, encodeStateHeader } from '../../../src/replica/wire/codec.js';
@@ -17,8 +17,8 @@ function splitChunks(joined: Uint8Array, pieceBytes = 3): readonly Uint8Array[] 
   return chunks;
 }
 
-test('chunks come apart as they were joined, wherever the pieces are cut', () => {
-  fc.assert(
+test('chunks come apart as they were joined, wherever the pieces are cut', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 50 })), fc.integer({ min: 1, max: 200 }), (chunks, pieceBytes) => {
       expect(splitChunks(joinChunks(chunks), pieceBytes)).toEqual(chunks);
     }),

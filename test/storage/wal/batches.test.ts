@@ -2,7 +2,7 @@
  * Corruption to a file of batches is noticed. A write that a crash has cut short is skipped (rule P1, votes;
  * docs/internals/replication.md, rule 30, damage).
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BATCH_BLOCK_BYTES, encodeBatch, encodeBatchFile, readBatches } from '../../../src/storage/wal/batch-file.js';
 
@@ -29,9 +29,9 @@ const file = fileOf(Buffer.from(texts[0]), Buffer.from(texts[1]), Buffer.from(te
 /** The second batch takes two blocks. */
 const THIRD_AT = 3 * BATCH_BLOCK_BYTES;
 
-test('batches of any length are read as they were written', () => {
+test('batches of any length are read as they were written', async () => {
   const lengths = fc.array(fc.nat({ max: 2 * BATCH_BLOCK_BYTES }), { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(lengths, (all) => {
       const [first = new Uint8Array(), ...others] = all.map((length, index) => new Uint8Array(length).fill(index + 1));
       const { batches, corruption } = readBatches(fileOf(first, ...others));

@@ -1,5 +1,5 @@
 // What arrives as an answer was written by somebody else: it is read once, wholly, or it is nothing.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { parseClusterName } from '../../../src/base/names.js';
 import { summariseGroups } from '../../../src/cli/text/groups-text.js';
@@ -91,8 +91,8 @@ describe('a response', () => {
     });
   });
 
-  test('of any bytes whatever never throws', () => {
-    fc.assert(
+  test('of any bytes whatever never throws', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.uint8Array(),
@@ -122,8 +122,8 @@ describe('a request', () => {
     expect(decode(text)).toMatchObject({ error: 'malformed' });
   });
 
-  test('of any bytes whatever never throws', () => {
-    fc.assert(fc.property(fc.uint8Array(), (bytes) => void decodeQuestion(bytes)));
+  test('of any bytes whatever never throws', async () => {
+    await fc.assert(fc.property(fc.uint8Array(), (bytes) => void decodeQuestion(bytes)));
   });
 });
 

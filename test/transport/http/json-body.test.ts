@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
 import { decodeJson, encodeJson } from '../../../src/transport/http/json-body.js';
 import { arbitraryMessages, MESSAGE_KINDS } from '../../election/wire/arbitrary-messages.js';
 
-test.each(MESSAGE_KINDS)('every %s survives JSON', (kind) => {
-  fc.assert(
+test.each(MESSAGE_KINDS)('every %s survives JSON', async (kind) => {
+  await fc.assert(
     fc.property(arbitraryMessages[kind], (message) => {
       // Only plain graft sends anonymous votes, and it does not speak HTTP.
       fc.pre(message.kind !== 'voteResponse' || message.voter !== undefined);
@@ -14,7 +14,7 @@ test.each(MESSAGE_KINDS)('every %s survives JSON', (kind) => {
   );
 });
 
-test('any other text is a message or MALFORMED_MESSAGE, and no other error is thrown', () => {
+test('any other text is a message or MALFORMED_MESSAGE, and no other error is thrown', async () => {
   const field = fc.constantFrom(
     'term',
     'node_id',
@@ -31,7 +31,7 @@ test('any other text is a message or MALFORMED_MESSAGE, and no other error is th
     fc.json(),
     fc.dictionary(field, fc.jsonValue()).map((value) => JSON.stringify(value)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...MESSAGE_KINDS), body, (kind, text) => {
       try {
         expect(decodeJson(kind, text).kind).toBe(kind);

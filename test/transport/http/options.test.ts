@@ -114,7 +114,7 @@ test('a request timeout above the heartbeat interval is refused, with both value
 });
 
 test.each([
-  ['is not installed', () => Promise.reject(new Error("Cannot find package 'undici'")), 'npm install undici@7'],
+  ['is not installed', () => Promise.reject(new Error("Cannot find package 'undici'")), 'npm install undici@8'],
   ['is another package', async () => ({ fetch: () => undefined }), 'has no Pool'],
 ])('if undici %s, DRIVER_FAILED says what to install', async (_, importClient, what) => {
   await expect(importUndici(importClient)).rejects.toMatchObject({

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
 import { type BroadcastKind, ClusterSubjects, type DirectKind } from '../../../src/transport/nats/subjects.js';
@@ -43,8 +43,8 @@ const plainAnswer = fc.record({ cluster, id }).map(({ cluster, id }) => ({
 const anyUse = fc.oneof(broadcastUse, directUse, inquiryUses, plainAnswer);
 
 describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
-  it('gives two different uses two different subjects, whatever the names of clusters and ids are', () => {
-    fc.assert(
+  it('gives two different uses two different subjects, whatever the names of clusters and ids are', async () => {
+    await fc.assert(
       fc.property(anyUse, anyUse, (one, other) => {
         expect(one.subject === other.subject).toBe(one.use === other.use);
       }),
@@ -61,13 +61,13 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
     expect(new Set(all).size).toBe(all.length);
   });
 
-  it('claims the refused subjects of its own cluster, and none of a cluster whose name begins alike', () => {
+  it('claims the refused subjects of its own cluster, and none of a cluster whose name begins alike', async () => {
     const outer = new ClusterSubjects(parseClusterName('a'), { interop: false });
     const own = ['graft.a.heartbeat', 'graft.a.n1.vote_response', 'graft.a.x.answer'];
     const others = ['graft.a.b.heartbeat', 'graft.a.b.n1.timeout_now', 'graft.a.b.x.answer'];
     const questions = ['graft.a.status', 'graft.a.n1.step_down'];
     expect([...own, ...others, ...questions].filter((subject) => outer.covers(subject))).toEqual(own);
-    fc.assert(
+    await fc.assert(
       fc.property(cluster, fc.oneof(broadcastUse, directUse), (own, { of, subject }) => {
         expect(new ClusterSubjects(own, { interop: false }).covers(subject)).toBe(own === of);
       }),
@@ -75,8 +75,8 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
     );
   });
 
-  it('keeps every subject below graft.<cluster>, so that one permission covers a cluster', () => {
-    fc.assert(
+  it('keeps every subject below graft.<cluster>, so that one permission covers a cluster', async () => {
+    await fc.assert(
       fc.property(cluster, id, (cluster, id) => {
         const heard = new ClusterSubjects(cluster, { interop: false }).messageSubjects(id);
         expect(heard.every(({ subject }) => subject.startsWith(`graft.${cluster}.`))).toBe(true);
@@ -85,8 +85,8 @@ describe('ClusterSubjects (docs/internals/election.md, section 4)', () => {
     );
   });
 
-  it('knows the use of each subject that it receives by wildcard, and of no other that matches', () => {
-    fc.assert(
+  it('knows the use of each subject that it receives by wildcard, and of no other that matches', async () => {
+    await fc.assert(
       fc.property(cluster, id, anyUse, (cluster, id, other) => {
         const subjects = new ClusterSubjects(cluster, { interop: false });
         const own = new Map<string, unknown>([

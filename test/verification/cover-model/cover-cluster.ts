@@ -174,7 +174,7 @@ export class CoverCluster implements Explorable {
 
   #finishTick(world: World): string | undefined {
     let violation: string | undefined;
-    for (const { tick } = world; violation === undefined && tick === world.tick; ) violation = this.#next(world);
+    for (const { tick } = world; violation === undefined && tick === world.tick;) violation = this.#next(world);
     return violation;
   }
 

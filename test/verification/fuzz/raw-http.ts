@@ -34,7 +34,7 @@ export function withBody(head: readonly string[], body: Uint8Array): Uint8Array 
 
 export function chunked(body: Uint8Array, source: Source): Uint8Array {
   const parts: Uint8Array[] = [];
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     const part = body.subarray(at, at + 1 + source.size(5_000));
     at += part.length;
     const size = source.chance(0.97) ? part.length.toString(16) : source.pick(['-1', 'g', 'ffffffffffffffff', '0']);

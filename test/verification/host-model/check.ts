@@ -75,7 +75,7 @@ class Livelocks implements Watcher {
 
   atEnd(): { readonly index: number; readonly text: string } | undefined {
     const canEnd = this.#canEnd;
-    for (let hasGrown = true; hasGrown; ) {
+    for (let hasGrown = true; hasGrown;) {
       hasGrown = false;
       for (let at = this.#steps.length - 2; at >= 0; at -= 2) {
         if (canEnd[this.#steps.at(at)] || !canEnd[this.#steps.at(at + 1)]) continue;

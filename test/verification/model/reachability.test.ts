@@ -64,7 +64,7 @@ function graphOf(cluster: Cluster) {
 
 function closure(steps: ReadonlyMap<string, readonly string[]>, targets: readonly string[]): Set<string> {
   const inside = new Set(targets);
-  for (let before = -1; before !== inside.size; ) {
+  for (let before = -1; before !== inside.size;) {
     before = inside.size;
     for (const [state, next] of steps) if (next.some((one) => inside.has(one))) inside.add(state);
   }

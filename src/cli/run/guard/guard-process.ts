@@ -2,7 +2,6 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { GraftError } from '../../../base/errors.js';
-import { deferred } from '../../../runtime/deferred.js';
 import type { FromGuard, ProgramEnd, RenewedRun, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
 import { ProcessTable } from './process-table.js';
 import { ProcessTree } from './process-tree.js';
@@ -137,7 +136,7 @@ export class GuardedProgram {
   #tree: ProcessTree | undefined;
   #killedMs: number | undefined;
   #wasKilled = false;
-  readonly #outcome = deferred<ProgramEnd>();
+  readonly #outcome = Promise.withResolvers<ProgramEnd>();
 
   constructor(guard: GuardProcess, spec: RunSpec, events: ProgramEvents) {
     this.#guard = guard;

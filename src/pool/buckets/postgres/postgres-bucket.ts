@@ -110,7 +110,7 @@ export class PostgresBucket implements OpenBucket {
   }
 
   async #run(): Promise<void> {
-    for (let failures = 0; !this.#stopped.signal.aborted; ) {
+    for (let failures = 0; !this.#stopped.signal.aborted;) {
       if (this.#queued.isEmpty && !this.#isClosing) {
         this.#idle = new Cancellation();
         await pause(this.#settings.pollMs, this.#idle);

@@ -101,7 +101,7 @@ function findShortestPaths(edges: readonly Edge[]): void {
     member.via = undefined;
     remainder.distance = Number.POSITIVE_INFINITY;
   }
-  for (let hasChanged = true; hasChanged; ) {
+  for (let hasChanged = true; hasChanged;) {
     hasChanged = false;
     for (const edge of edges) {
       const { member, remainder, cost, isChosen } = edge;

@@ -1,5 +1,5 @@
 // The one table of everything that an elector waits for.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type DeadlineKind, DeadlineTable, DUE } from '../../../../src/election/core/effects.js';
 
@@ -20,8 +20,8 @@ describe.each(Object.entries(DUE))('%s', (_name, deadline) => {
   });
 });
 
-test('the earliest of any is next', () => {
-  fc.assert(
+test('the earliest of any is next', async () => {
+  await fc.assert(
     fc.property(fc.tuple(...deadlines.map(() => fc.double({ noNaN: true }))), (times) => {
       const table = new DeadlineTable();
       for (const deadline of deadlines) table.set(deadline, times[deadline] ?? Number.NaN);

@@ -35,8 +35,8 @@ const steps = fc.array(fc.record({ voter: fc.constantFrom('a', 'b', 'c', 'd', 'e
 });
 
 describe('RecentVoters', () => {
-  test('sees the surplus voters that counting by hand sees', () => {
-    fc.assert(
+  test('sees the surplus voters that counting by hand sees', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 4 }), steps, (size, moves) => {
         const recent = new RecentVoters('a', size, WINDOW_MS);
         const sightings: Sighting[] = [];

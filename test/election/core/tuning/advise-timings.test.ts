@@ -66,8 +66,8 @@ describe('the verdict on', () => {
     expect(verdictOf(costs, timings)).toBe(verdict);
   });
 
-  test('the defaults is never slack, whatever was measured', () => {
-    fc.assert(fc.property(anyCosts(), (costs) => void expect(verdictOf(costs)).not.toBe('needlesslySlack')));
+  test('the defaults is never slack, whatever was measured', async () => {
+    await fc.assert(fc.property(anyCosts(), (costs) => void expect(verdictOf(costs)).not.toBe('needlesslySlack')));
   });
 
   test('a lease: one lost heartbeat, a round trip and a stall within it fit to the millisecond, and no further', () => {
@@ -106,8 +106,8 @@ describe('the verdict on', () => {
   });
 });
 
-test('the judgement without reasons is the one with them, however little was measured', () => {
-  fc.assert(
+test('the judgement without reasons is the one with them, however little was measured', async () => {
+  await fc.assert(
     fc.property(anyCosts(), fc.nat({ max: 2 * ENOUGH_ROUND_TRIPS }), (costs, count) => {
       const few = { ...measured(costs), roundTrip: steady(costs.roundTripMs, count) };
       const { reasons, ...judgement } = adviseTimings(few, DEFAULTS);
@@ -130,12 +130,14 @@ function recommendedFor(costs: Costs, maxClockDrift = DEFAULT_TIMINGS.maxClockDr
 }
 
 describe('the recommended timings', () => {
-  test('are accepted by Node.start, whatever was measured and whatever the drift', () => {
-    fc.assert(fc.property(anyCosts(1e9), anyDrift, (costs, drift) => void parseTimings(recommendedFor(costs, drift))));
+  test('are accepted by Node.start, whatever was measured and whatever the drift', async () => {
+    await fc.assert(
+      fc.property(anyCosts(1e9), anyDrift, (costs, drift) => void parseTimings(recommendedFor(costs, drift))),
+    );
   });
 
-  test('fit what they were recommended for, and are what would be recommended again', () => {
-    fc.assert(
+  test('fit what they were recommended for, and are what would be recommended again', async () => {
+    await fc.assert(
       fc.property(anyCosts(), anyDrift, (costs, drift) => {
         const recommended = recommendedFor(costs, drift);
         const again = adviseTimings(measured(costs), parseTimings(recommended));
@@ -145,8 +147,8 @@ describe('the recommended timings', () => {
     );
   });
 
-  test('have room for two heartbeats lost in a row, and for an order of magnitude', () => {
-    fc.assert(
+  test('have room for two heartbeats lost in a row, and for an order of magnitude', async () => {
+    await fc.assert(
       fc.property(anyCosts(), anyDrift, (costs, drift) => {
         const { electionTimeoutMinMs, heartbeatIntervalMs } = recommendedFor(costs, drift);
         const leaseMs = leaseDurationMs(electionTimeoutMinMs, drift);
@@ -156,8 +158,8 @@ describe('the recommended timings', () => {
     );
   });
 
-  test('never become shorter when a round trip, a stall or a write becomes longer', () => {
-    fc.assert(
+  test('never become shorter when a round trip, a stall or a write becomes longer', async () => {
+    await fc.assert(
       fc.property(anyCosts(), anyCosts(), anyDrift, (costs, more, drift) => {
         const worse = {
           roundTripMs: costs.roundTripMs + more.roundTripMs,

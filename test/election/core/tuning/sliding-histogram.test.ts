@@ -17,9 +17,9 @@ describe('the spread of what was noted', () => {
     expect(new SlidingHistogram(1000).spread(5)).toEqual(NO_SPREAD);
   });
 
-  test('has each quantile at the exact one or up to a tenth above it, never above the longest', () => {
+  test('has each quantile at the exact one or up to a tenth above it, never above the longest', async () => {
     const times = fc.double({ min: 0.02, max: 600_000, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(times, { minLength: 1, maxLength: 300 }), (values) => {
         const sorted = [...values].sort((one, other) => one - other);
         const { count, longestMs, ...quantiles } = histogramOf(values).spread(0);

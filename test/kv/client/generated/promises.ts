@@ -4,12 +4,7 @@ import { checkMapHistory, type MapOperation } from '../../../verification/histor
 import { NODE_STATUS, OUTAGE_MS, type Traits } from './generated-gateway.js';
 
 export type Check =
-  | 'applied twice'
-  | 'denied write'
-  | 'other key'
-  | 'not linearizable'
-  | 'failed call'
-  | 'lasting harm';
+  'applied twice' | 'denied write' | 'other key' | 'not linearizable' | 'failed call' | 'lasting harm';
 
 export interface Violation {
   readonly check: Check;

@@ -49,7 +49,7 @@ describe.each([
     const buckets = await Promise.all([1, 2, 3, 4].map(() => openBucket(front.url, 'counters')));
     const keys = ['a', 'b', 'c'].map((name) => `counters.${name}`);
     const increment = async (bucket: (typeof buckets)[number], key: string) => {
-      for (let done = 0; done < 15; ) {
+      for (let done = 0; done < 15;) {
         const { revision, value = '0' } = await bucket.read(key);
         const reply = await bucket.write(key, revision, String(Number(value) + 1));
         if (reply.kind === 'refused') continue;
@@ -129,7 +129,7 @@ describe.each([
         ),
       );
     // Four renewals take longer than a lease.
-    for (const last = (await renewals()) + 4; (await renewals()) < last; ) {
+    for (const last = (await renewals()) + 4; (await renewals()) < last;) {
       link.cut()();
       await vi.waitUntil(() => link.lines === 2, LIMIT);
       await server.sql(

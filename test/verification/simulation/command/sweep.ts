@@ -32,7 +32,7 @@ const V8_SETTINGS = [
   '--no-flush-bytecode',
   '--max-valid-polymorphic-map-count=24',
   // New kinds of worlds keep invalidating optimized code, so the most expensive compiler waits ten times as long as usual.
-  ...(Number.parseInt(process.versions.node, 10) >= 24 ? ['--invocation-count-for-turbofan=30000'] : []),
+  '--invocation-count-for-turbofan=30000',
 ];
 
 /** Runs many seeds in several processes. @returns what came of them; rejects when a worker dies. */

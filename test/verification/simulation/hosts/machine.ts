@@ -25,9 +25,7 @@ import type { HostReports } from './invariants.js';
 import { type HostFault, type HostPlan, LARGE_DISK_BYTES } from './plan.js';
 
 export type HostEvent =
-  | EngineEvent<HostFault>
-  | Note
-  | { readonly kind: 'sent' | 'delivered' | 'lost'; readonly frame: FrameFacts };
+  EngineEvent<HostFault> | Note | { readonly kind: 'sent' | 'delivered' | 'lost'; readonly frame: FrameFacts };
 
 /** One run of a group's replica on a host: what `open` returns in these worlds. */
 export interface Handle {

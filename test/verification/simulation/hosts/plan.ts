@@ -190,7 +190,7 @@ class ScheduleDraw {
     const weights = biasWeights(random, { ...COMMON_WEIGHTS, ...OWN_WEIGHTS });
     const schedule = this.#names.map((name) => ({ ...this.#clients(name, 0), atMs: maxMs }));
     const length = schedule.length + Number(random.weighted(INCIDENTS));
-    for (let atMs = maxMs + random.upTo(3 * minMs); schedule.length < length; ) {
+    for (let atMs = maxMs + random.upTo(3 * minMs); schedule.length < length;) {
       const fault = this.#fault(random.weighted(weights), random.upTo(2.5 * minMs));
       if (fault === undefined) continue;
       schedule.push({ ...fault, atMs });

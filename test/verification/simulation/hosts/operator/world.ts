@@ -153,7 +153,7 @@ export class OperatorWorld extends HostWorld {
     if (this.working.size === 0) return;
     const { electionTimeoutMinMs: minMs } = this.plan.timings;
     const endsAtMs = this.nowMs + MAX_INTERRUPTION * minMs;
-    for (let troubleAtMs = this.nowMs; this.nowMs <= troubleAtMs + minMs; ) {
+    for (let troubleAtMs = this.nowMs; this.nowMs <= troubleAtMs + minMs;) {
       await playback.wait(minMs / 4);
       const broken = [...this.working].find((name) => !this.hasLeader(name));
       if (broken === undefined && !this.serving.some(({ process }) => this.isCalling(process))) continue;

@@ -119,7 +119,7 @@ function drawSchedule(
     atMs: MAX_MS,
   }));
   let atMs = MAX_MS + random.between(0.5, 1.2) * MIN_MS;
-  for (let left = Number(random.weighted({ 3: 50, 5: 45, 12: 5 })); left > 0; ) {
+  for (let left = Number(random.weighted({ 3: 50, 5: 45, 12: 5 })); left > 0;) {
     const drawn = fault(random.weighted(weights), random.upTo(4 * MIN_MS));
     if (drawn === undefined) continue;
     left -= 1;
