@@ -242,6 +242,8 @@ const common = {
   setupFiles: ['test/support/stop-leftovers.ts', 'test/support/property-seed.ts', 'test/support/quiet-warnings.ts'],
   // Files share the modules that are loaded, since loading them again costs more than most files do.
   isolate: false,
+  // A cached helper would keep importing the compiled library of an earlier run, whose folder depends on the content of src/.
+  fsModuleCache: false,
 };
 
 const computing = {
