@@ -36,6 +36,7 @@ export interface HttpAnswerHandler {
 export interface HttpPoolOptions {
   readonly connections: number;
   readonly connect: object;
+  readonly allowH2: boolean;
   readonly pipelining: number;
   readonly headersTimeout: number;
   readonly bodyTimeout: number;

@@ -187,6 +187,8 @@ export class PeerConnections<Target extends HttpPeer = HttpPeer> {
     const pool = new undici.Pool(address.origin, {
       connect: connectorFor(this.peer, this.#deps),
       connections: this.#connections,
+      // Timeouts, pipelining and the detection of a peer's end all rely on the connections of HTTP/1.1.
+      allowH2: false,
       // A pool with pipelining would queue a request behind a slow one, instead of using another connection.
       pipelining: this.#connections === 1 ? MAX_PIPELINED : 1,
       // Each request has its own timeout, which is shorter and covers all of it.
@@ -219,7 +221,7 @@ function connectorFor({ id, backoff }: HttpPeer, { settings, undici, credentials
   const { lookup } = table.resolver;
   const identity = identityCheck(id, settings);
   if (identity === undefined) return { timeout, lookup };
-  const toPeer = { timeout, lookup, ...identity };
+  const toPeer = { timeout, lookup, allowH2: false, ...identity };
   const current = (): object => ({ ...toPeer, secureContext: credentials.current.tls?.context });
   const { buildConnector } = undici;
   if (buildConnector === undefined) return current();
