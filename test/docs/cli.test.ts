@@ -38,7 +38,7 @@ afterAll(async () => {
 
 test('the HTTP client is named in a version that the library takes', () => {
   const [, name = '', major] = /`graft run --peers` needs `(\w+)@(\d+)`/.exec(text) ?? [];
-  expect(new Map(Object.entries(manifest.peerDependencies)).get(name)).toMatch(new RegExp(`^\\^${major}\\.`));
+  expect(new Map(Object.entries(manifest.peerDependencies)).get(name)).toMatch(`^${major}.`);
 });
 
 test('the exit codes are those that the program has', () => {

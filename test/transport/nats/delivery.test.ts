@@ -15,7 +15,7 @@ const KINDS_BY_SUBJECT = {
   'graft.orders.a.timeout_now': 'timeoutNow',
 } as const;
 
-describe.each(CLIENTS)('NatsRpcDriver delivers, over $name', ({ connect }) => {
+describe.each(CLIENTS)('NatsRpcDriver delivers, over $name', ({ name, connect }) => {
   let server: NatsServer;
   let stranger: NatsConnectionLike;
   const opened: NatsConnectionLike[] = [];
@@ -119,29 +119,32 @@ describe.each(CLIENTS)('NatsRpcDriver delivers, over $name', ({ connect }) => {
     await driver.close();
   });
 
-  it('control: a callback that throws ends all reading on the connection', async () => {
-    const silenced = vi.spyOn(console, 'log').mockReturnValue();
-    const connection = await open();
-    let heard = 0;
-    connection.subscribe('graft.orders.heartbeat', {
-      callback: () => {
-        throw new Error('a callback that throws');
-      },
+  // Its successor catches the exception.
+  if (name === 'nats 2.x') {
+    it('control: a callback that throws ends all reading on the connection', async () => {
+      const silenced = vi.spyOn(console, 'log').mockReturnValue();
+      const connection = await open();
+      let heard = 0;
+      connection.subscribe('graft.orders.heartbeat', {
+        callback: () => {
+          throw new Error('a callback that throws');
+        },
+      });
+      connection.subscribe('graft.orders.vote_request', { callback: () => (heard += 1) });
+      await connection.flush();
+      stranger.publish('graft.orders.heartbeat', encodeMessage(heartbeat(1)));
+      await stranger.flush();
+      await vi.waitUntil(() => silenced.mock.calls.length > 0, 10_000);
+      stranger.publish('graft.orders.vote_request', encodeMessage(ONE_OF_EACH.voteRequest));
+      await stranger.flush();
+      const answered = await Promise.race([
+        connection.flush().then(() => true),
+        new Promise((resolve) => setTimeout(resolve, 300, false)),
+      ]);
+      expect({ answered, heard }).toEqual({ answered: false, heard: 0 });
+      silenced.mockRestore();
     });
-    connection.subscribe('graft.orders.vote_request', { callback: () => (heard += 1) });
-    await connection.flush();
-    stranger.publish('graft.orders.heartbeat', encodeMessage(heartbeat(1)));
-    await stranger.flush();
-    await vi.waitUntil(() => silenced.mock.calls.length > 0, 10_000);
-    stranger.publish('graft.orders.vote_request', encodeMessage(ONE_OF_EACH.voteRequest));
-    await stranger.flush();
-    const answered = await Promise.race([
-      connection.flush().then(() => true),
-      new Promise((resolve) => setTimeout(resolve, 300, false)),
-    ]);
-    expect({ answered, heard }).toEqual({ answered: false, heard: 0 });
-    silenced.mockRestore();
-  });
+  }
 
   it('never answers on a subject that is hidden in a message', async () => {
     const said = await sniff(stranger, '>');

@@ -196,7 +196,6 @@ export class RaftState {
     if (this.#membership === undefined) return sending;
     const { clusterId, hasRoles } = this.#configuration;
     const format = sending.message.kind === 'heartbeat' && { format: hasRoles ? 2 : 1 };
-    // With a spread, Node.js 20 would create a hidden class for each message.
     return { ...sending, message: Object.assign({}, sending.message, clusterId !== 0 && { clusterId }, format) };
   }
 
