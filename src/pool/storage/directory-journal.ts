@@ -42,6 +42,8 @@ export class DirectoryJournal implements VoterJournal {
   readonly #fs: LogFileSystem;
   readonly #roomBytes: number | undefined;
   #open: OpenJournal | undefined;
+  /** Outlives `#open`, since a write in flight completes during the close. */
+  #commits: GroupCommit<JournalRecord> | undefined;
   #closing: Promise<void> = Promise.resolve();
 
   /** @param directory is created if it is missing, but its parent must exist. */
@@ -70,6 +72,7 @@ export class DirectoryJournal implements VoterJournal {
         written,
         failed: (error) => failed(logFailure('LOG_WRITE_FAILED', `journal ${path} could not be written`, error)),
       });
+      this.#commits = commits;
       this.#open = { ...location, file, commits };
       return file.durable;
     } catch (error) {
@@ -80,7 +83,7 @@ export class DirectoryJournal implements VoterJournal {
   }
 
   get written(): WriteNumber {
-    return this.#open?.commits.written ?? 0;
+    return this.#commits?.written ?? 0;
   }
 
   write(write: WriteNumber, records: readonly JournalRecord[]): void {

@@ -4,6 +4,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Voter } from '../../../src/pool/index.js';
+import { DirectoryJournal } from '../../../src/pool/storage/directory-journal.js';
 import { ReplicaHost, ReplicatedMap } from '../../../src/replica/index.js';
 import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
 import { UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
@@ -61,7 +62,7 @@ describe.each(PRODUCTS)('%s', (_, startMember) => {
     expect(await init('a')).toMatchObject({ code: 0, stdout: `${join(folder, 'a')} may found a cluster\n` });
     const founder = await start('a');
     expect(founder.awaits()).toBe(false);
-    await untilAllVote([founder]);
+    await vi.waitUntil(() => founder.votes() && marked().length === 0, WAIT);
     const refusal = { code: 7, stderr: expect.stringContaining('already belongs to a cluster') };
     expect(await init('other', 'a')).toMatchObject(refusal);
     await founder.close();
@@ -142,4 +143,19 @@ test('wrong directories get a clear error', async () => {
   ] as const) {
     expect(await graftHere(['init', ...words])).toMatchObject({ code, stderr: expect.stringContaining(text) });
   }
+});
+
+test('a pool voter that closes during the write which founds its set still removes the mark', async () => {
+  const directory = join(await scratchDirectory(), 'a');
+  await graftHere(['init', directory]);
+  const writing = Promise.withResolvers();
+  const { write } = DirectoryJournal.prototype;
+  using _write = vi.spyOn(DirectoryJournal.prototype, 'write').mockImplementation(function (number, records) {
+    write.call(this, number, records);
+    if (records.some(({ kind }) => kind === 'begun')) writing.resolve();
+  });
+  const voter = await startVoter({ id: 'a', voters: ['a'], rpc: new MockRpcDriver(new MemoryNetwork()), directory });
+  await writing.promise;
+  await voter.close();
+  expect(existsSync(join(directory, 'may-found'))).toBe(false);
 });
