@@ -3,10 +3,10 @@ import { join, resolve } from 'node:path';
 import { project } from './user-project.mjs';
 
 /**
- * The oldest version that can read our declarations, and the newest one before 7. Version 7 compiles this project
+ * The oldest version that can read the types of Node.js 26, and the newest one before 7. Version 7 compiles this project
  * itself.
  */
-const ALIASES = { 'typescript5.4': '5.4', 'typescript5.9': '5.9' };
+const ALIASES = { 'typescript5.6': '5.6', 'typescript5.9': '5.9' };
 /** The packages that {@link COMPILERS} needs. */
 export const TYPESCRIPTS = Object.entries(ALIASES).map(([alias, version]) => `${alias}@npm:typescript@${version}`);
 export const NEWEST = join(project, 'node_modules/typescript');

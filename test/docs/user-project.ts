@@ -11,8 +11,8 @@ const execute = promisify(execFile);
 
 /** As strict as a user may be. */
 const STRICT = {
-  target: 'es2026',
-  lib: ['es2026', 'esnext.disposable'],
+  target: 'es2025',
+  lib: ['es2025', 'esnext.disposable'],
   module: 'nodenext',
   moduleResolution: 'nodenext',
   types: ['node'],

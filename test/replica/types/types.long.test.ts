@@ -6,7 +6,7 @@ import { builtPackage } from '../../../scripts/build/built-package.mjs';
 import { ConsumerProject } from '../../compatibility/consumer-project.js';
 
 const TSC = fileURLToPath(new URL('../../../node_modules/typescript/bin/tsc', import.meta.url));
-const FLAGS = '--noEmit --strict --exactOptionalPropertyTypes --target es2026 --module nodenext --types node'.split(
+const FLAGS = '--noEmit --strict --exactOptionalPropertyTypes --target es2025 --module nodenext --types node'.split(
   ' ',
 );
 const PROGRAM = 'hooks-and-members.mts';
