@@ -117,9 +117,10 @@ const expensive = [
 ];
 /** These run only with `--all` too. The processes of one file use more than half a core, so few files run at a time. */
 const long = 'test/**/*.long.test.ts';
-/** Long tests with leases so short that another test's load would end them. They run one at a time. */
+/** Long tests with leases or time budgets so short that another test's load would end them. They run one at a time. */
 const longAlone = [
   'test/bench/*.long.test.ts',
+  'test/cli/live/large-pool-dashboard.long.test.ts',
   'test/kv/server/https.long.test.ts',
   'test/election/node/real-clock.long.test.ts',
   'test/verification/chaos/faults.long.test.ts',

@@ -1,6 +1,5 @@
 // graft dashboard --pool in a real browser, with real voters and members over a real nats-server (docs/operations/monitoring.md).
 
-import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,13 +12,13 @@ import { BUCKET_BACKENDS, usePoolBackends } from '../../support/pool-backends.js
 import { graftHere } from '../graft-here.js';
 import { GraftProcess } from '../graft-process.js';
 import { REBOUND, TestBrowser, type Visit } from './browser.js';
+import { find, LIMIT, shows, work } from './pool-page.js';
 
 vi.setConfig({ testTimeout: 300_000 });
 
 const VOTERS = ['v1', 'v2', 'v3'];
 /** Long enough that a busy machine ends no lease. */
 const PROMISE_MS = 2_000;
-const LIMIT = { timeout: 90_000, interval: 200 };
 
 let server: JetstreamCluster;
 let browser: TestBrowser;
@@ -54,10 +53,6 @@ async function startVoter(id: string): Promise<Voter> {
   return voter;
 }
 
-async function work({ signal }: { readonly signal: AbortSignal }): Promise<void> {
-  if (!signal.aborted) await once(signal, 'abort');
-}
-
 async function startCopy(options: PoolOptions, shards: number): Promise<Pool> {
   const pool = await Pool.join(options);
   onTestFinished(() => pool.close());
@@ -81,10 +76,6 @@ async function startDashboard(...args: readonly string[]): Promise<GraftProcess>
   return started;
 }
 
-async function shows({ page }: Visit, selector: string, pattern: RegExp): Promise<void> {
-  await vi.waitFor(async () => expect(await page.textContent(selector)).toMatch(pattern), LIMIT);
-}
-
 /** Waits until the picture has so many squares: led, to hand over, and still to get. */
 async function draws({ page }: Visit, squares: readonly number[]): Promise<void> {
   const count = `['.stack-led .within', '.surplus', '.lacking'].map((kind) =>
@@ -93,11 +84,6 @@ async function draws({ page }: Visit, squares: readonly number[]): Promise<void>
 }
 
 /** Asks the page who leads a shard. */
-async function find({ page }: Visit, shard: string): Promise<void> {
-  await page.getByRole('searchbox').fill(shard);
-  await page.keyboard.press('Enter');
-}
-
 test('1,000 shards: a tenth copy gets its share, a voter is lost and replaced, and then all voters are gone', async () => {
   const copy = (number: number) => startCopy({ name: 'orders', member: `web-${number}`, rpc: rpc() }, 1_000);
   // The copies come first. Otherwise the fastest one would get all shards, and need long to hand them over.
@@ -222,32 +208,3 @@ test.each(['voters', ...BUCKET_BACKENDS])(
     await shows(visit, '#changes', /evenly spread: 12 each.*shard: c has joined/);
   },
 );
-
-test('with 100,000 shards, the page stays small and live, and finds the leader of any shard', async () => {
-  const shards = 100_000;
-  const voter = '--id v --voters v --initial-cluster-state new --promise 10s'.split(' ');
-  const where = ['--dir', join(folder, 'large'), '--server', server.urls.join()];
-  const pool = await Pool.join({ name: 'large', member: 'web-1', rpc: rpc() });
-  onTestFinished(() => pool.close());
-  pool.on('asyncError', () => undefined);
-  pool.lead({ shards }, work).catch(() => undefined);
-  await using _voter = await GraftProcess.start(['voters', ...voter, ...where]);
-  await vi.waitUntil(() => pool.isLeader('shard.99999'), LIMIT);
-  await using dashboard = await startDashboard('--pool', 'large');
-  await using visit = await browser.visit(dashboard.stdout.trim());
-  await shows(visit, '#spreads h2', /100,000 shards over one member, evenly spread/);
-  const before = await visit.page.textContent('#changes');
-  for (let shard = 99_999; shard > 0; shard -= 5_000) {
-    await find(visit, `${shard}`);
-    await shows(visit, 'output', new RegExp(`shard\\.${shard} was led by web-1`));
-  }
-  // Voters drop queries that come too often, which neither the command nor the page may take for an outage.
-  for (let repeat = 0; repeat < 2; repeat++) {
-    const status = await graftHere(['status', '--pool', 'large', '--timeout', '5s', '--server', server.urls.join()]);
-    expect(status).toMatchObject({ stderr: '', stdout: expect.stringContaining('100000 elections') });
-  }
-  const uptime = await visit.page.textContent('#keepers');
-  await vi.waitFor(async () => expect(await visit.page.textContent('#keepers')).not.toBe(uptime), LIMIT);
-  expect(await visit.page.textContent('#changes')).toBe(before);
-  expect((await visit.page.content()).length).toBeLessThan(30_000);
-});
