@@ -57,3 +57,20 @@ test('without flags, the guard counts the old generation', async () => {
   const sizes = await sizesWith('--min-semi-space-size=512');
   expect(sizes.heap).toBe(Math.round(total / MIB) - 3 * sizes.semiSpace);
 });
+
+// On a large machine the semi-space is at its maximum, which hides V8's proportion. These are the sizes that Node.js 26
+// chooses with 512, 600, 768, 1,024, 1,500 and 2,048 MiB of memory.
+test.each([
+  [268, 256],
+  [324, 300],
+  [408, 384],
+  [536, 512],
+  [798, 750],
+  [1_072, 1_024],
+])('in a small container whose default heap has %i MiB, the guard counts %i MiB', async (total, heap) => {
+  const patch = `import v8 from 'node:v8'; import { syncBuiltinESMExports } from 'node:module';
+    const real = v8.getHeapStatistics;
+    v8.getHeapStatistics = () => ({ ...real(), heap_size_limit: ${total * MIB} });
+    syncBuiltinESMExports();`;
+  expect(await sizesWith(`--import=data:text/javascript,${encodeURIComponent(patch)}`)).toMatchObject({ heap });
+});
