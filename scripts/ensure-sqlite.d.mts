@@ -1,4 +1,4 @@
-/** Finds or compiles better-sqlite3, and resolves with its folder. */
+/** Finds or installs better-sqlite3, and resolves with its folder. */
 export function ensureSqlite(): Promise<string>;
 
 /** Finds or installs drizzle-orm, and resolves with its folder. */
