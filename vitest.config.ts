@@ -293,6 +293,7 @@ const projects = [
 
 export default defineConfig({
   test: {
+    globalSetup: 'test/support/spare-workers.ts',
     sequence: { sequencer: SlowFirst },
     slowTestThreshold,
     coverage: { include: ['src/**/*.ts'], reporter: ['text-summary', 'html', 'lcovonly'], reportOnFailure: true },

@@ -4,6 +4,7 @@ import { defineConfig } from 'vitest/config';
 export default defineConfig({
   test: {
     include: ['test/verification/interop/**/*.test.ts'],
+    globalSetup: 'test/support/spare-workers.ts',
     // Each file has several processes at a time, which keep heartbeats of 100 ms and mostly wait.
     maxWorkers: 3,
     // Loading the library for each file anew costs more than most files do.

@@ -7,18 +7,26 @@ import { scratchDirectory } from '../storage/scratch.js';
 const project = join(import.meta.dirname, '../..');
 
 const WAITING_TEST = `
+  import { writeSync } from 'node:fs';
   import { test } from 'vitest';
   import { Subprocess } from ${JSON.stringify(join(project, 'scripts/harness/subprocess.mjs'))};
   test('waits for its server', async () => {
     const server = new Subprocess(process.execPath, ['-e', 'setInterval(() => {}, 1_000)']);
     // After the worker's own reports, since one that finds vitest gone would end the worker by accident.
-    setTimeout(() => process.stdout.write('started ' + process.pid + ' ' + server.pid + '\\n'), 500);
+    setTimeout(() => {
+      writeSync(1, 'started ' + process.pid + ' ' + server.pid + '\\n');
+      // A busy worker notices late that vitest is gone.
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_500);
+    }, 500);
     await server.ended;
   }, 600_000);`;
 
 test('a worker and its servers end when only vitest gets SIGTERM', async () => {
   const cwd = await scratchDirectory();
-  const config = { cacheDir: 'cache', test: { setupFiles: [join(import.meta.dirname, 'stop-leftovers.ts')] } };
+  const [globalSetup, setupFiles] = ['spare-workers.ts', 'stop-leftovers.ts'].map((file) =>
+    join(import.meta.dirname, file),
+  );
+  const config = { cacheDir: 'cache', test: { globalSetup, setupFiles } };
   await writeFile(join(cwd, 'vitest.config.mjs'), `export default ${JSON.stringify(config)};`);
   await writeFile(join(cwd, 'waiting.test.mjs'), WAITING_TEST);
   await symlink(join(project, 'node_modules'), join(cwd, 'node_modules'));

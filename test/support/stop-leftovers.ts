@@ -6,5 +6,3 @@ stopAllSubprocesses();
 
 // After its last file, vitest ends a worker with SIGTERM, at which Node.js by itself runs no 'exit' listener.
 if (process.listenerCount('SIGTERM') === 0) process.once('SIGTERM', () => process.exit(143));
-// When vitest itself gets SIGTERM, it exits without ending its workers.
-if (process.listenerCount('disconnect') === 0) process.once('disconnect', () => process.exit(143));
