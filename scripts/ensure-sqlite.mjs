@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureNpmPackage } from './install/install-npm-package.mjs';
 
-const VERSION = '13.2.0';
+const VERSION = '13.3.0';
 const DRIZZLE_VERSION = '0.45.4';
 
 /** Resolves with the folder of better-sqlite3, which includes a binary for each processor. */
