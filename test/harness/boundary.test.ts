@@ -10,6 +10,7 @@ const EXCEPTIONS = {
   'test/harness/boundary.test.ts': 'the samples below',
   'test/cli/live/naive.mjs': 'a deliberately careless supervisor, whose child must not be cleaned up for it',
   'test/cli/live/stamper.mjs': "a user's program, whose child graft run has to end",
+  'test/support/spare-workers.ts': 'starts nothing, but subscribes to the diagnostics channel of that name',
 };
 
 function filesIn(folder: string): string[] {
