@@ -9,6 +9,7 @@ import {
   Running,
   SAMPLES,
   SAMPLES_413DDF5,
+  SAMPLES_948196F7,
   SAMPLES_D0B6A89,
   setWallClockBack,
   UnpackedSample,
@@ -51,6 +52,7 @@ function storedToken({ logs }: NodeSample): number {
 }
 
 describe.concurrent.each([
+  { release: '948196f7', sample: SAMPLES_948196F7.node },
   { release: 'd0b6a89', sample: SAMPLES_D0B6A89.node },
   { release: '413ddf5', sample: SAMPLES_413DDF5.node },
   { release: '03c27d7', sample: SAMPLES.node },

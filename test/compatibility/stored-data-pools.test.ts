@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { type Leadership, Pool, type PoolOptions, Voter } from '../../src/pool/index.js';
+import { Pool, Voter } from '../../src/pool/index.js';
 import { NatsRpcDriver } from '../../src/transport/nats/index.js';
 import { graftHere } from '../cli/graft-here.js';
 import { graftInit } from '../docs/graft-init.js';
@@ -13,7 +13,6 @@ import { JetstreamCluster } from '../support/jetstream-cluster.js';
 import { runsAll } from '../support/rounds.js';
 import {
   EVENTUALLY,
-  type PoolSample,
   Running,
   readFixture,
   SAMPLES,
@@ -24,34 +23,13 @@ import {
   setWallClockBack,
   UnpackedSample,
 } from './stored-data-fixtures.js';
+import { electionsWithGreaterToken, expectFirstRuns, leadAll } from './stored-data-members.js';
 
 /** A voter's status has the stored form of a shard's name, which is escaped and padded with underscores. */
 const UNESCAPED = {
   'tenant.acme_2ecom': 'tenant.acme.com',
   'tenant.ann_2beu_40example_2eorg': 'tenant.ann+eu@example.org',
 };
-
-/** Takes part in all elections and shards of the sample. Resolves when the pool has been closed. */
-async function leadAll(pool: Pool, { elections, shards, tenants }: PoolSample): Promise<void> {
-  const work = ({ signal }: Leadership) =>
-    new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
-  await Promise.all([
-    ...elections.map((name) => pool.lead(name, work)),
-    pool.lead({ shards }, work),
-    tenants && pool.lead({ name: 'tenant', shards: tenants }, work),
-  ]);
-}
-
-/** Joins the pool as its only member, and returns the elections whose first token is greater than the stored one. */
-async function electionsWithGreaterToken(sample: PoolSample, backend: Partial<PoolOptions>): Promise<string[]> {
-  await using pool = await Pool.join({ name: sample.pool, ...backend });
-  const tokens = new Map<string, number>();
-  pool.on('elected', ({ election, term }) => tokens.set(election, tokens.get(election) ?? term));
-  const leading = leadAll(pool, sample);
-  await vi.waitFor(() => expect([...tokens.keys()].sort()).toEqual(Object.keys(sample.tokens).sort()), EVENTUALLY);
-  await Promise.all([pool.close(), leading]);
-  return Object.entries(sample.tokens).flatMap(([name, stored]) => (Number(tokens.get(name)) > stored ? [name] : []));
-}
 
 async function createBucket(server: JetstreamCluster, { bucket, stream, keys }): Promise<void> {
   expect(await server.ask(`$JS.API.STREAM.CREATE.${stream.name}`, stream)).not.toHaveProperty('error');
@@ -79,17 +57,7 @@ describe.each([SAMPLES_D0B6A89.schedules, ...withAll(SAMPLES_413DDF5.schedules)]
         bucket: stored.bucket,
         jetstream: { servers: server.urls },
       });
-      const checks = Object.entries(sample.schedules).map(async ([name, { pattern, timezone, firstRun }]) => {
-        const stop = new AbortController();
-        const { scheduledAt, attempt } = await new Promise((resolve, reject) => {
-          pool
-            .schedule(name, pattern, resolve, { timezone, catchUpMs: 2 * 86_400_000, signal: stop.signal })
-            .catch(reject);
-        });
-        stop.abort();
-        expect({ atMs: scheduledAt.getTime(), attempt }, name).toEqual(firstRun);
-      });
-      await Promise.all(checks);
+      await expectFirstRuns(pool, sample);
     });
   },
 );

@@ -1,20 +1,26 @@
-// A new member takes over the tables in test/fixtures/stored-postgres-1.
+// A new member takes over the tables in test/fixtures/stored-postgres-1 and stored-948196f7.
 import prom from 'prom-client';
 import { describe, expect, test, vi } from 'vitest';
 import { PoolMetrics } from '../../src/metrics/index.js';
 import { Pool } from '../../src/pool/index.js';
 import { closedAfterTest } from '../pool/buckets/postgres/members.js';
 import { startPostgres } from '../support/pool-backends.js';
-import { readFixture, setWallClock } from './stored-data-fixtures.js';
+import { readFixture, SAMPLES_948196F7, setWallClock } from './stored-data-fixtures.js';
+import { electionsWithGreaterToken, expectFirstRuns } from './stored-data-members.js';
 
 const STORED = { term: 1_799_130_950_117, lastSuccessMs: 1_799_130_953_104 };
 const HOUR_MS = 3_600_000;
 
-async function joinRestored(tool: string): Promise<Pool> {
-  const files = { 'dump.sql': readFixture('stored-postgres-1/dump.sql') };
-  const server = closedAfterTest(await startPostgres(tool, { files }));
+/** Starts a server, runs the dump on it, and returns its URL. */
+async function restore(tool: string, dump: string): Promise<string> {
+  const server = closedAfterTest(await startPostgres(tool, { files: { 'dump.sql': dump } }));
   await server.run('psql', server.url, '-X', '-v', 'ON_ERROR_STOP=1', '-f', 'dump.sql');
-  return closedAfterTest(await Pool.join({ name: 'orders', member: 'b', postgres: server.url, promiseMs: 1_000 }));
+  return server.url;
+}
+
+async function joinRestored(tool: string, file = 'stored-postgres-1/dump.sql'): Promise<Pool> {
+  const postgres = await restore(tool, readFixture(file));
+  return closedAfterTest(await Pool.join({ name: 'orders', member: 'b', postgres, promiseMs: 1_000 }));
 }
 
 describe.each(['postgres', 'postgres-18'])('on %s', { timeout: 300_000 }, (tool) => {
@@ -43,6 +49,31 @@ describe.each(['postgres', 'postgres-18'])('on %s', { timeout: 300_000 }, (tool)
       await vi.waitFor(() => expect(pool.status().schedules).toMatchObject([record]), 30_000);
       expect(await registry.metrics()).toMatch(/^graft_pool_schedule_last_success\w*\{.*"report".* 1799130953/m);
       expect(job).not.toHaveBeenCalled();
+    });
+  });
+
+  describe('the elections and shards of 948196f7', () => {
+    const sample = SAMPLES_948196F7.postgres;
+    setWallClock(sample.writtenAtMs - HOUR_MS);
+
+    const electIn = async (dump: string) =>
+      await electionsWithGreaterToken(sample, { postgres: await restore(tool, dump), promiseMs: 1_000 });
+
+    test('all get a greater token', async () => {
+      expect(await electIn(readFixture(sample.file))).toEqual(Object.keys(sample.tokens));
+    });
+
+    test('control: without the rows, no token is greater', async () => {
+      expect(await electIn(`${readFixture(sample.file)}\nTRUNCATE public.graft_keys;`)).toEqual([]);
+    });
+  });
+
+  describe('the schedules of 948196f7', () => {
+    const sample = SAMPLES_948196F7['postgres-schedules'];
+    setWallClock(sample.clockMs);
+
+    test('repeat an interrupted run, and make up the missed ones after a finished or failed run', async () => {
+      await expectFirstRuns(await joinRestored(tool, sample.file), sample);
     });
   });
 });
