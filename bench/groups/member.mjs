@@ -6,11 +6,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { load, takeOrders } from '../replica/orders.mjs';
-import { importReplicaEntry } from '../replica-entry.mjs';
 import { median } from '../statistics.mjs';
 
 const { system, place, library, natsUrl, directory, payloadBytes, timings } = JSON.parse(process.argv[2]);
-const { Replica, ReplicaHost } = await importReplicaEntry(library);
+const { Replica, ReplicaHost } = await import(pathToFileURL(join(library, 'replica/index.js')).href);
 const { NatsLink, NatsRpcDriver } = await import(pathToFileURL(join(library, 'transport/nats/index.js')).href);
 
 const CREATIONS_AT_ONCE = 256;

@@ -4,7 +4,6 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { takeOrders } from '../replica/orders.mjs';
-import { importReplicaEntry } from '../replica-entry.mjs';
 import { sendRequests } from './clients.mjs';
 
 /** `folder` is a build of this library, or the package etcd3. */
@@ -13,7 +12,7 @@ const entryPoint = (name) => import(pathToFileURL(join(folder, name, 'index.js')
 
 const STORES = {
   async ReplicatedMap() {
-    const { ReplicatedMap } = await importReplicaEntry(folder);
+    const { ReplicatedMap } = await entryPoint('replica');
     const { HttpRpcDriver } = await entryPoint('transport/http');
     const cluster = { name: 'bench', voters: Object.keys(peers) };
     return await ReplicatedMap.start({

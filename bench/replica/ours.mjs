@@ -1,12 +1,11 @@
 // One of three replicas, in a process of its own: node ours.mjs <JSON>. Its state machine keeps nothing.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { importReplicaEntry } from '../replica-entry.mjs';
 import { median } from '../statistics.mjs';
 import { load, takeOrders } from './orders.mjs';
 
 const { place, library, natsUrl, directory, payloadBytes, keepsLog } = JSON.parse(process.argv[2]);
-const { Replica } = await importReplicaEntry(library);
+const { Replica } = await import(pathToFileURL(join(library, 'replica/index.js')).href);
 const { NatsRpcDriver } = await import(pathToFileURL(join(library, 'transport/nats/index.js')).href);
 
 const voters = ['a', 'b', 'c'];

@@ -10,8 +10,8 @@ import { madeOnce } from './compiled-once.mjs';
 
 const project = join(import.meta.dirname, '../..');
 
-/** Release 1.2, the only one from which a cluster upgrades node by node. */
-const COMMIT = 'b059ac5f';
+/** Release 2.0, the only one from which a cluster upgrades node by node. */
+const COMMIT = '948196f7';
 
 /**
  * Builds the release with its own lock file and build script, once for each checkout.

@@ -40,7 +40,7 @@ export class Receipts {
     this.#maxWeight = maxWeight;
   }
 
-  /** It is 0 until the table is used, so the checksum of a map without ids matches stored ones and those of 1.2. */
+  /** It is 0 until the table is used, so the checksum of a map without ids matches stored ones and those of peers. */
   get checksum(): number {
     return this.#weight + (this.#floor === 0 ? 0 : hashNumber(this.#floor));
   }

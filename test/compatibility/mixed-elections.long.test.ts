@@ -1,4 +1,4 @@
-// Elections of this code and of release 1.2, in simulated time: side by side with the same seeds, and in one cluster.
+// Elections of this code and of release 2.0, in simulated time: side by side with the same seeds, and in one cluster.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -23,8 +23,6 @@ class World {
   readonly clock = new SimulatedClock();
   readonly trace = [];
   readonly nodes = [];
-  /** When the first candidacy timed out. */
-  timeoutAt = Number.POSITIVE_INFINITY;
   overlaps = 0;
 
   constructor(seed) {
@@ -69,9 +67,6 @@ class World {
       await memory.save(state);
     };
     const stateChange = ({ from, to, term, reason }) => {
-      if (from === 'CANDIDATE' && reason === 'electionTimeout') {
-        this.timeoutAt = Math.min(this.timeoutAt, this.clock.nowMs());
-      }
       if (to === 'LEADER' && this.leaders.length > 1) this.overlaps += 1;
       this.note('state', [id, from, to, term, reason]);
       member.onState?.(to);
@@ -110,11 +105,6 @@ class World {
         () => Number.POSITIVE_INFINITY,
       );
   }
-
-  /** The trace up to the first candidacy that timed out. */
-  traceBefore(timeoutAt) {
-    return this.trace.filter((line) => Number.parseFloat(line) < timeoutAt);
-  }
 }
 
 const allOf = (build, size) => Array.from({ length: size }, () => build);
@@ -131,23 +121,18 @@ const FAULTS = {
   },
 };
 
-describe('on fast disks, the trace is that of 1.2 until a candidacy times out', () => {
+describe('on fast disks, the trace is that of 2.0', () => {
   test.each(Object.keys(FAULTS))('for a start and %s', LIMIT, async (fault) => {
-    let complete = 0;
     for (const seed of SEEDS) {
-      const worlds = [];
+      const traces = [];
       for (const build of [released, current]) {
         const world = await new World(seed).start(allOf(build, seed % 2 === 0 ? 3 : 5));
         await FAULTS[fault](world);
         await world.clock.advance(2_000);
-        worlds.push(world);
+        traces.push(world.trace);
       }
-      const [{ timeoutAt }] = worlds;
-      const [before, now] = worlds.map((world) => world.traceBefore(timeoutAt));
-      expect(now, `seed ${seed}`).toEqual(before);
-      if (timeoutAt === Number.POSITIVE_INFINITY) complete += 1;
+      expect(traces[1], `seed ${seed}`).toEqual(traces[0]);
     }
-    expect(complete).toBeGreaterThan(SEEDS.length / 2);
   });
 
   test.each(['kill', 'close'])('for the start of a pool, and the %s of its leader', LIMIT, async (fault) => {
@@ -181,8 +166,8 @@ describe('on fast disks, the trace is that of 1.2 until a candidacy times out', 
   });
 });
 
-test.each([{ interop: true }, { preVote: false }])(
-  'with %o, the trace is that of 1.2 also with slow writes',
+test.each([{}, { interop: true }, { preVote: false }])(
+  'with %o, the trace is that of 2.0 also with slow writes',
   LIMIT,
   async (options) => {
     for (const seed of SEEDS) {
@@ -199,7 +184,7 @@ test.each([{ interop: true }, { preVote: false }])(
   },
 );
 
-describe('a failover is no slower than on 1.2 if the successor', () => {
+describe('a failover is no slower than on 2.0 if the successor', () => {
   const deafen = (world, { id }) => {
     for (const other of world.nodes) if (other.id !== id) world.network.cut({ from: other.id, to: id });
   };
@@ -247,7 +232,7 @@ test('after slow writes, a failover on fast disks is as fast as ever', LIMIT, as
   }
 });
 
-test('a vote file goes back and forth between this code and release 1.2, and never counts as a copy', async () => {
+test('a vote file goes back and forth between this code and release 2.0, and never counts as a copy', async () => {
   const path = join(await scratchDirectory(), 'a.vote');
   const stateIn = (term: number) => ({ term, votedFor: 'b', nodeId: 'a', isNew: false, grantMs: 500 });
   for (const [term, Log] of [FileLog, released.FileLog, FileLog, released.FileLog, FileLog].entries()) {

@@ -1,4 +1,4 @@
-// Manual runs of schedules, beside nodes, members and voters of release 1.2.
+// Manual runs of schedules, beside nodes, members and voters of release 2.0.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';

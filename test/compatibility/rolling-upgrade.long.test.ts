@@ -1,4 +1,4 @@
-// Rolling upgrades from release 1.2 to the current code: real processes under load, on a real nats-server.
+// Rolling upgrades from release 2.0 to the current code: real processes under load, on a real nats-server.
 //
 // One process at a time is stopped, and started again with the current code on the same stored data. Work has to
 // continue while it is down. Once it is back, every process leads in turn, so each mix of builds runs with an old
@@ -59,7 +59,7 @@ async function upgradeReplicas(program: 'replica' | 'host', transport: object): 
   await upgrade.end();
 }
 
-describe('In a rolling upgrade from 1.2,', () => {
+describe('In a rolling upgrade from 2.0,', () => {
   test('three replicas over gRPC lose no acknowledged write', LIMIT, async () => {
     const peers: Record<string, string> = {};
     for (const id of ['a', 'b', 'c']) peers[id] = `grpc://127.0.0.1:${await freePort()}`;
@@ -89,7 +89,7 @@ describe('In a rolling upgrade from 1.2,', () => {
   });
 });
 
-describe('A rolling upgrade from 1.2', () => {
+describe('A rolling upgrade from 2.0', () => {
   test(
     'of three hosts loses no acknowledged write, and each group has one acting leader at a time',
     LIMIT,

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { expect } from 'vitest';
 import { graftHere } from '../cli/graft-here.js';
-import { isReleasedManual, readPage } from './pages.js';
+import { readPage } from './pages.js';
 
 /** Runs `graft init` on directories below `cwd`. */
 export async function graftInit(cwd: string, ...directories: readonly string[]): Promise<void> {
@@ -9,8 +9,8 @@ export async function graftInit(cwd: string, ...directories: readonly string[]):
   expect(code, stderr).toBe(0);
 }
 
-/** Runs the `graft init` that a page shows. The manual of the last release lacks it, and needs the same command. */
+/** Runs the `graft init` that a page shows. */
 export async function initAsShown(page: string, cwd: string, directories: string): Promise<void> {
-  if (!isReleasedManual) expect((await readPage(page)).text).toContain(`graft init ${directories}`);
+  expect((await readPage(page)).text).toContain(`graft init ${directories}`);
   await graftInit(cwd, ...directories.split(' '));
 }

@@ -54,7 +54,7 @@ test('every write is a new version of the record, without padding', async () => 
 test.each([
   ['leading', (text) => text.padStart(256)],
   ['trailing', (text) => text.padEnd(400)],
-])('a leader takes over a record with %s blanks, as nodes of 1.2 write it', async (_where, pad) => {
+])('a leader takes over a record with %s blanks, as release 1.2 stored it', async (_where, pad) => {
   const stage = new Stage();
   const one = stage.start({ pattern: every(10) }).elect();
   await stage.until(15);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { builtPackage } from '../../scripts/build/built-package.mjs';
 import { ensureSqlite, installSqliteExample } from '../../scripts/ensure-sqlite.mjs';
-import { isReleasedManual, manualPath } from '../docs/pages.js';
+import { manualPath } from '../docs/pages.js';
 
 export const packages = { library: await builtPackage(), sqlite: await ensureSqlite() };
 export const Database = createRequire(import.meta.url)(packages.sqlite);
@@ -26,8 +26,6 @@ export function copyExample({ machine = [], bank = [] }: { machine?: Edit[]; ban
     ...machine,
   ]);
   edit(join(folder, 'bank.mjs'), [['graft-election/sqlite', './sqlite.mjs'], ...bank]);
-  // It founds a cluster in a temporary directory, which graft init cannot reach.
-  if (isReleasedManual) edit(join(folder, 'import.mjs'), [['Replica.start({', "$& initialClusterState: 'new',"]]);
   return folder;
 }
 

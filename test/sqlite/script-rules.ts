@@ -37,7 +37,7 @@ const refusalOf = (name) => ({
   message: expect.stringContaining(`${name}: the statement BEGIN CREATE UNIQUE ... is not valid SQL`),
 });
 
-/** Makes a machine propose its scripts without a check, which leaves the log that 1.2 wrote for a new database. */
+/** Makes a machine propose its scripts without a check, which leaves the log that release 1.2 stored for a new database. */
 function unchecked(machine, { migrations }) {
   vi.spyOn(managedDatabaseOf(machine), 'missingMigrations').mockReturnValue(
     migrations.map((sql, position) => ({ position, sql })),

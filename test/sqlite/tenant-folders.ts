@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { FIXTURES } from '../compatibility/stored-data-fixtures.js';
 import { codeBlocks } from '../docs/code-blocks.js';
-import { isReleasedManual, readPage } from '../docs/pages.js';
+import { readPage } from '../docs/pages.js';
 import { packages } from './example-copy.js';
 
 const root = join(tmpdir(), `graft-tenants-${randomUUID()}`);
@@ -41,7 +41,7 @@ function storedHost(sample = 'closed') {
 const isOriginal = (folder) => readdirSync(join(folder, 'tenants/acme')).includes('marker');
 
 async function renameFolders(folder) {
-  const { path, text } = await readPage(`docs/operations/upgrading${isReleasedManual ? '-older-releases' : ''}.md`);
+  const { path, text } = await readPage('docs/operations/upgrading.md');
   writeFileSync(
     join(folder, 'rename.mjs'),
     codeBlocks(path, text).find(({ code }) => code.includes('renameSync')).code,

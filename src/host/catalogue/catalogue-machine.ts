@@ -26,7 +26,7 @@ export class CatalogueMachine extends CatalogueState implements StateMachine<Cat
 
   /**
    * Covers the loads from which hosts are chosen, so a host that chooses differently shows at that entry (rule G22, choosing).
-   * Hosts of 1.2 compare it, so another formula needs a new version of the machine.
+   * Other hosts compare it, so another formula needs a new version of the machine.
    */
   stateChecksum(): number {
     const { listings, reservations, retirements, profiles, loads } = this;

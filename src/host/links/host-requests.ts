@@ -74,7 +74,7 @@ interface SentRequest {
   finish(outcome: RequestOutcome): void;
 }
 
-/** Hosts of 1.2 compare a reason with this text, so it must not change. */
+/** Other hosts compare a reason with this text, so it must not change. */
 const UNKNOWN_KIND = 'does not know this kind of request';
 
 /** No host has a handler for this kind, so every host refuses it at once. */

@@ -24,13 +24,13 @@ export interface Frame {
    * value, so it needs no acknowledgement.
    */
   readonly groups?: readonly ShardOffer[] | undefined;
-  /** The same for groups with named shards. Voters of 1.2 expect them in a field of their own. */
+  /** The same for groups with named shards. Voters expect them in a field of their own. */
   readonly namedGroups?: readonly ShardOffer[] | undefined;
   /** Replaces the previous one. The runtime adds it to some heartbeats, if there is something to tell. */
   readonly profile?: MemberProfile | undefined;
   /**
-   * Asks voters to report the elections that this member leaves behind if it dies. The runtime adds it to heartbeats with
-   * claims, and the rules ignore it. Voters of 1.2 report none without it.
+   * The runtime adds it to heartbeats with claims. Only voters of 2.0 read it: without it, they do not report the elections
+   * that this member leaves behind if it dies.
    */
   readonly tracksOrphans?: boolean | undefined;
   /** The status of some schedules as JSON, for operators. The rules ignore it. */
@@ -88,8 +88,6 @@ export interface Answer {
   readonly shares?: readonly GroupShare[] | undefined;
   /** Set while this voter sees another voter set, whose response may still be in flight (rule P13, voter sets). */
   readonly hearsForeignSet?: true | undefined;
-  /** Set in response to `namedGroups`. Without it, members of 1.2 report the voter as too old. */
-  readonly readsNames?: true | undefined;
   /** A group of which this voter does not know the session's list of names. */
   readonly neededNames?: ElectionName | undefined;
 }

@@ -62,7 +62,7 @@ const MAX_SUSPENDED_LENGTH = 4_096;
 
 /**
  * The `error` of a {@link WorkFailure} that stands for work that should end and has not returned. It `isFailing` once the
- * leadership is over. Members, voters and clients of 1.2 recognize the entry by this text, so it is part of the protocol.
+ * leadership is over. Members, voters and clients recognize the entry by this text, so it is part of the protocol.
  */
 export const UNFINISHED_WORK = 'the work was told to stop, and is still running';
 /** The maximum number of such entries in a profile. They come first. */

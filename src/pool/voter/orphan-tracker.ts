@@ -19,7 +19,7 @@ export class OrphanTracker {
   }
 
   /** Call it after the rules have handled the heartbeat. */
-  receive(pool: PoolName, { session, claims, tracksOrphans }: Frame, nowMs: number): void {
+  receive(pool: PoolName, { session, claims }: Frame, nowMs: number): void {
     const directory = this.#rules.directoryOf(pool);
     if (directory === undefined) return;
     const unreleased = this.#pools.get(pool) ?? new UnreleasedElections(this.#maxElections);
@@ -29,10 +29,7 @@ export class OrphanTracker {
     for (const { election, kind } of claims) if (kind === 'leaves') unreleased.release(election, session);
     // The claims alone do not tell, since the rules may have declined them or found the heartbeat out of date.
     const granted = directory.leaders(claims.map(({ election }) => election)).find((each) => each.session === session);
-    for (const { election } of granted?.elections ?? []) {
-      unreleased.grant(election, session, nowMs);
-      if (tracksOrphans !== true) unreleased.release(election, session);
-    }
+    for (const { election } of granted?.elections ?? []) unreleased.grant(election, session, nowMs);
   }
 
   addTo(status: PoolStatus, nowMs: number): PoolStatus {

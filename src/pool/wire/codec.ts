@@ -56,7 +56,7 @@ export interface PoolTriggerResponse extends TriggerOutcome, Pick<PoolTrigger, '
 /** The number of a lookup that no member ever makes. */
 export const UNUSED_LOOKUP: number = Number.MAX_SAFE_INTEGER;
 
-/** Wraps a request or a response in the message in which members of 1.2 expect it. */
+/** Wraps a request or a response in the message in which other members expect it. */
 export function triggerEnvelope(
   from: NodeId,
   content: Pick<LeadersReport, 'trigger' | 'triggerResponse'>,

@@ -303,12 +303,12 @@ export function checkClaim(what: string, m: RawClaim) {
 export interface Answer {
   voter: string; session: number; frame: number; epoch: number; list: VoterList; promiseMs: number; idleMs: number;
   stances: readonly Stance[]; shares?: readonly GroupShare[] | undefined; hearsForeignSet?: boolean | undefined;
-  readsNames?: boolean | undefined; neededNames?: string | undefined;
+  neededNames?: string | undefined;
 }
 export interface RawAnswer {
   voter: string; session: WireInteger; frame: WireInteger; epoch: WireInteger; list: RawVoterList | undefined;
   promiseMs: number; idleMs: number; stances: RawStance[]; shares: RawGroupShare[]; hearsForeignSet: boolean;
-  readsNames: boolean; neededNames: string;
+  neededNames: string;
 }
 export function writeAnswer(w: WireWriter, m: Answer): WireWriter {
   if (m.voter) w.tag(10).string(m.voter);
@@ -321,14 +321,13 @@ export function writeAnswer(w: WireWriter, m: Answer): WireWriter {
   for (const each of m.stances) writeStance(w.begin(74), each).ldelim();
   if (m.shares) for (const each of m.shares) writeGroupShare(w.begin(82), each).ldelim();
   if (m.hearsForeignSet) w.tag(88).bool(m.hearsForeignSet);
-  if (m.readsNames) w.tag(96).bool(m.readsNames);
   if (m.neededNames) w.tag(106).string(m.neededNames);
   return w;
 }
 export function readAnswer(r: WireReader, m?: RawAnswer): RawAnswer {
   m ??= {
     voter: '', session: 0, frame: 0, epoch: 0, list: undefined, promiseMs: 0, idleMs: 0, stances: [], shares: [],
-    hearsForeignSet: false, readsNames: false, neededNames: '',
+    hearsForeignSet: false, neededNames: '',
   };
   while (r.pos < r.len) {
     const tag = r.tag();
@@ -342,7 +341,6 @@ export function readAnswer(r: WireReader, m?: RawAnswer): RawAnswer {
     else if (tag === 74) m.stances.push(r.nested(readStance, undefined));
     else if (tag === 82) m.shares.push(r.nested(readGroupShare, undefined));
     else if (tag === 88) m.hearsForeignSet = r.bool();
-    else if (tag === 96) m.readsNames = r.bool();
     else if (tag === 106) m.neededNames = r.text();
     else r.skipField(tag);
   }
@@ -356,7 +354,6 @@ export function checkAnswer(what: string, m: RawAnswer) {
     idleMs: m.idleMs, stances: m.stances.map((each) => checkStance(what, each)),
     shares: m.shares.length > 0 ? m.shares.map((each) => checkGroupShare(what, each)) : undefined,
     hearsForeignSet: m.hearsForeignSet ? m.hearsForeignSet : undefined,
-    ...(m.readsNames ? { readsNames: m.readsNames } : undefined),
     ...(m.neededNames ? { neededNames: (isElectionName(m.neededNames) ? m.neededNames : refuse(what, 'NeededNames', m.neededNames, 'the name of an election')) } : undefined),
   };
 }

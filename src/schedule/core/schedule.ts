@@ -158,7 +158,7 @@ export function revised(record: ScheduleRecord, changes: Partial<ScheduleRecord>
 
 export function encodeScheduleRecord(record: ScheduleRecord): string {
   const { last, retryAtMs } = record;
-  // A run that waits for its retry is stored as interrupted. Nodes of 1.2 read `retryAtMs` only in that state.
+  // A run that waits for its retry is stored as interrupted. Peers read `retryAtMs` only in that state.
   return JSON.stringify(retryAtMs === undefined ? record : { ...record, last: { ...last, state: 'interrupted' } });
 }
 

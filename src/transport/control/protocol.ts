@@ -11,7 +11,7 @@ import { decodeTriggerBody } from './trigger-request.js';
 /** Fields may be added within a version, but their meaning never changes. */
 export const CONTROL_VERSION = 1;
 export const MAX_QUESTION_BYTES = 1_024;
-/** Schedules fill a status up to this size. Clients, also those of 1.2, read 64 KiB, and drivers add their addresses. */
+/** Schedules fill a status up to this size. Clients read 64 KiB, and drivers add their addresses. */
 const MAX_STATUS_BYTES = 49_152;
 /** Room for the field that `ControlServer` adds. */
 const ADMIN_FIELD_BYTES = 32;

@@ -1,6 +1,6 @@
 // A manual run is requested on the route of a step-down, so that the same permissions apply on every transport.
 //
-// The request is in the field `to`, as `trigger:SCHEDULE:TERM:ID`. Nodes of 1.2 read it there. It is not a valid node id,
+// The request is in the field `to`, as `trigger:SCHEDULE:TERM:ID`, where nodes expect it. It is not a valid node id,
 // so it cannot be taken for a step-down.
 
 import { parseJsonObject } from '../../base/json.js';

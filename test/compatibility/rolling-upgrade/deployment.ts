@@ -109,6 +109,12 @@ export class Deployment implements AsyncDisposable {
     return service;
   }
 
+  /** Lets a process found a cluster, with the `graft init` of its installation. */
+  async init(id: string, { build }: Installation): Promise<void> {
+    const command = GraftProcess.startProgram(join(build, 'cli/main.js'), ['init', join(this.#directory, id)]);
+    expect(await command.end(), command.stderr).toBe(0);
+  }
+
   async stop(service: Service, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     this.#running.delete(service);
     service.process.signal(signal);

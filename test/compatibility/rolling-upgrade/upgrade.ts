@@ -21,7 +21,11 @@ export class Upgrade {
 
   /** Starts the old processes, and waits until they work. */
   async begin(release: Installation, programs: Readonly<Record<string, Program>>): Promise<void> {
-    await Promise.all(Object.entries(programs).map(([id, program]) => this.#deployment.start(id, program, release)));
+    const starts = Object.entries(programs).map(async ([id, program]) => {
+      if (program !== 'node' && program !== 'pool-member') await this.#deployment.init(id, release);
+      await this.#deployment.start(id, program, release);
+    });
+    await Promise.all(starts);
     await this.#untilWorking();
   }
 

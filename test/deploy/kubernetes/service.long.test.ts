@@ -2,7 +2,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePort, freePorts, ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { isReleasedManual } from '../../docs/pages.js';
 import { samplesOf } from '../../metrics/exposition.js';
 import { only, podOf, readManifests } from './manifests.js';
 import { createImage, editProgram, LIMIT, Pod } from './pods.js';
@@ -93,49 +92,46 @@ test('a pod whose node has closed is neither ready nor alive', async () => {
   expect([(await alone.fetch('/ready')).status, (await alone.fetch('/alive')).status]).toEqual([503, 503]);
 });
 
-// The service of the last release was ready only while it knew a leader.
-if (!isReleasedManual) {
-  test('pods stay ready while their job fails or NATS is down, and a restarted one waits for the other voters', async () => {
-    await using server = await NatsServer.start();
-    await using image = await createImage();
-    await editProgram(image, 'service.mjs', "await once(signal, 'abort')", "throw new Error('a bad row')");
-    const ports = await freePorts(names.length);
-    const pods = names.map(
-      (name, at) => new Pod(name, container, image, { NATS_URL: server.url, PORT: `${ports[at]}`, HANDOVER_PORT: '0' }),
-    );
-    onTestFinished(async () => {
-      for (const each of pods) await each[Symbol.asyncDispose]();
-    });
-    const readiness = () => Promise.all(pods.map((each) => each.passes('readinessProbe')));
-    const hasFailed = ({ output }: Pod, times: number) => output.split('is at work').length > times;
-    for (const each of pods) each.start();
-    for (const each of pods) await each.untilPasses('readinessProbe');
-
-    const probes: boolean[] = [];
-    await vi.waitFor(async () => {
-      probes.push(...(await readiness()));
-      expect(pods.every((each) => hasFailed(each, 3))).toBe(true);
-    }, LIMIT);
-    expect(probes).not.toContain(false);
-
-    const [first, ...others] = pods;
-    await first.end();
-    first.start();
-    await first.untilPasses('readinessProbe');
-
-    await server.kill();
-    await vi.waitFor(() => {
-      for (const { output } of pods) expect(output).toContain('DRIVER_DISCONNECTED');
-    }, LIMIT);
-    expect(await readiness()).toEqual([true, true, true]);
-
-    await server.restart();
-    for (const each of pods) await each.end();
-    const earlier = first.output.length;
-    first.start();
-    await vi.waitFor(() => expect(first.output.slice(earlier)).toContain('no leader yet'), LIMIT);
-    expect([await first.passes('livenessProbe'), await first.passes('readinessProbe')]).toEqual([true, false]);
-    others[0].start();
-    await first.untilPasses('readinessProbe');
+test('pods stay ready while their job fails or NATS is down, and a restarted one waits for the other voters', async () => {
+  await using server = await NatsServer.start();
+  await using image = await createImage();
+  await editProgram(image, 'service.mjs', "await once(signal, 'abort')", "throw new Error('a bad row')");
+  const ports = await freePorts(names.length);
+  const pods = names.map(
+    (name, at) => new Pod(name, container, image, { NATS_URL: server.url, PORT: `${ports[at]}`, HANDOVER_PORT: '0' }),
+  );
+  onTestFinished(async () => {
+    for (const each of pods) await each[Symbol.asyncDispose]();
   });
-}
+  const readiness = () => Promise.all(pods.map((each) => each.passes('readinessProbe')));
+  const hasFailed = ({ output }: Pod, times: number) => output.split('is at work').length > times;
+  for (const each of pods) each.start();
+  for (const each of pods) await each.untilPasses('readinessProbe');
+
+  const probes: boolean[] = [];
+  await vi.waitFor(async () => {
+    probes.push(...(await readiness()));
+    expect(pods.every((each) => hasFailed(each, 3))).toBe(true);
+  }, LIMIT);
+  expect(probes).not.toContain(false);
+
+  const [first, ...others] = pods;
+  await first.end();
+  first.start();
+  await first.untilPasses('readinessProbe');
+
+  await server.kill();
+  await vi.waitFor(() => {
+    for (const { output } of pods) expect(output).toContain('DRIVER_DISCONNECTED');
+  }, LIMIT);
+  expect(await readiness()).toEqual([true, true, true]);
+
+  await server.restart();
+  for (const each of pods) await each.end();
+  const earlier = first.output.length;
+  first.start();
+  await vi.waitFor(() => expect(first.output.slice(earlier)).toContain('no leader yet'), LIMIT);
+  expect([await first.passes('livenessProbe'), await first.passes('readinessProbe')]).toEqual([true, false]);
+  others[0].start();
+  await first.untilPasses('readinessProbe');
+});

@@ -1,8 +1,8 @@
 // The names in the pages that no vocabulary has. An entry that no page needs fails the test.
 const BY_ORIGIN = {
   JavaScript: 'await false import null true using yield',
-  'Node.js': `AbortError AsyncLocalStorage Buffer ERR_MODULE_NOT_FOUND ExperimentalWarning UV_THREADPOOL_SIZE execFileSync fetch process.env
-    process.on() process.once() recursive requestCert`,
+  'Node.js': `AbortError AsyncLocalStorage ERR_MODULE_NOT_FOUND ExperimentalWarning UV_THREADPOOL_SIZE execFileSync fetch process.env
+    process.on() process.once() requestCert`,
   'npm, TypeScript and bundlers': `--allow-git --external --format -g EALLOWGIT ERR_PNPM_GIT_DEP_PREPARE_NOT_ALLOWED allowScripts
     commonjs esnext node16 nodenext onlyBuiltDependencies prepare`,
   'operating systems and supervisors': `--init -i CAP_DAC_OVERRIDE CAP_FOWNER F_FULLFSYNC ReadWritePaths TMPDIR maxslewrate mv
@@ -18,7 +18,7 @@ const BY_ORIGIN = {
   Jest: 'jest.useFakeTimers()',
   Kubernetes: 'LeaseDuration emptyDir failureThreshold',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace rule_files static_configs',
-  'croner and SQL': 'BIGINT Cron Cron() VARCHAR() maxRuns stopAt',
+  'croner and SQL': 'BIGINT Cron()',
   'time zones': 'BST EST PST',
   'Go graft': `AsyncError Close ClusterInfo CurrentState CurrentTerm() ErrClusterName ErrClusterSize ErrHandlerReq ErrLogCorrupt
     ErrLogNoExist ErrLogNoState ErrLogReq ErrRpcDriverReq GrantVote HeartBeat Init Leader() New() NewChanHandler() NewMockRpc()
@@ -30,12 +30,7 @@ const BY_ORIGIN = {
   'units and time zones': 'UTC',
   'examples and placeholders':
     'Acme BACKUP_DIR BACKUP_PORT DATABASE_URL DIR.SUFFIX FILE.RANDOM.part LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old orders.eu x x.b',
-  'ours, but described as removed or internal': `DEFAULT_TIMINGS GraftTimingsDiffer INPUT_OVERFLOW MISSING_HANDLER NodeClock
-    Hearer NodeClockOptions PoolHearer shared
-    OWN_CONNECTION_DEFAULTS Patience RELAXED_TIMINGS Refusal Replica.takeSnapshot SharedParts Sometimes StateMachine.defersVersion SteppedDown
-    Trace adviseTimings allSometimes b059ac5f crowd describePlan describeSchedule drawPlan isClusterName isNodeId onEncoded rehearse
-    systemClock warmUp`,
-  'mistakes that are refused': '--write-ids demoted grantVotes onStateChange',
+  'mistakes that are refused': 'grantVotes onStateChange',
   'ours, in input or output that has no public type':
     'CRON_TZ GraftPoolSchedule GraftWarning TZ blocked current err graft_keys graft_messages manual ok rejects ttl unknown yes',
 };

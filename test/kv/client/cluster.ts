@@ -13,7 +13,6 @@ import type { Identity } from '../../transport/http/certificates.js';
 import type { DriverSettings } from '../../verification/chaos/member-settings.js';
 import type { Network } from '../../verification/chaos/network.js';
 import { clientOf } from './gateway.js';
-import { foundWithoutIds } from './without-ids.js';
 
 export const WAIT = { timeout: 90_000, interval: 50 };
 /** The proxies of a network run in this process, so busy clients delay the heartbeats. */
@@ -25,8 +24,6 @@ interface ClusterOptions {
   readonly network?: Network;
   /** An identity for localhost, which both the nodes and their clients present. */
   readonly tls?: Identity;
-  /** By default the nodes found the cluster, which gives it write ids. */
-  readonly hasIds?: boolean;
 }
 
 export type KvNode = Awaited<ReturnType<typeof startCluster>>[number];
@@ -35,11 +32,10 @@ export const currentProgram = async () => join(await compiledSourceDir(), 'cli/m
 export const releasedProgram = () => join(builtRelease(), 'dist/cli/main.js');
 
 export async function startCluster(program: string, ids: readonly string[], options: ClusterOptions = {}) {
-  const { network, tls, hasIds = true } = options;
+  const { network, tls } = options;
   const ports = await freePorts(2 * ids.length);
   const cwd = await mkdtemp(join(tmpdir(), 'graft-kv-client-'));
   for (const [name, pem] of Object.entries(tls ?? {})) await writeFile(join(cwd, name), pem);
-  if (!hasIds) await foundWithoutIds(cwd, ids);
   const peers = Object.fromEntries(ids.map((id, at) => [id, `http://127.0.0.1:${ports[ids.length + at]}`]));
   const nodes = ids.map((id, at) => {
     const driver = network?.driverOf(id) ?? { transport: 'http', peers };

@@ -10,12 +10,12 @@ import { GraftProcess } from '../../cli/graft-process.js';
 import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
 import { temporaryFiles } from '../../support/temporary-files.js';
 import { recordWarnings } from '../../support/warnings.js';
-import { currentProgram, releasedProgram } from './cluster.js';
+import { currentProgram } from './cluster.js';
 import { clientOf, failureOf, gateway, relay } from './gateway.js';
 import { loseNextResponse } from './lost-response.js';
 import { startNginx } from './nginx.js';
 import { recordBatches, untilBatching } from './sent-batches.js';
-import { foundWithoutIds } from './without-ids.js';
+import { programWithoutIds } from './without-ids.js';
 
 vi.setConfig({ testTimeout: 180_000 });
 const OPTIONS = { token: 'the-token-of-this-test', timeoutMs: 60_000 };
@@ -42,10 +42,9 @@ const caddyConfig = (port: number, upstream: string) => `{
 async function behindGateways(hasIds: boolean) {
   const write = await temporaryFiles();
   const cwd = dirname(await write('tokens', OPTIONS.token));
-  if (!hasIds) await foundWithoutIds(cwd, ['a']);
   const [peerPort, port, ...ports] = await freePorts(4);
   const line = `kv -c flags --voters a --id a --dir a --peers a=http://127.0.0.1:${peerPort} --serve ${port} --token-file tokens`;
-  const program = hasIds ? await currentProgram() : releasedProgram();
+  const program = hasIds ? await currentProgram() : await programWithoutIds();
   const node = GraftProcess.startProgram(program, [...line.split(' '), ...PATIENT_FLAGS], { cwd });
   onTestFinished(() => node.end('SIGKILL'));
   const link = await gateway(port, relay, /^(?!GET)/);
@@ -70,8 +69,7 @@ describe.each([
     for (const url of urls) {
       const kv = clientOf([{ url }], OPTIONS);
       const watcher = kv.watch();
-      // The nodes without ids run 1.2, which takes only 256 KiB of JSON.
-      const quotes = '"'.repeat((hasIds ? 128 : 127) * 1_024);
+      const quotes = '"'.repeat(128 * 1_024);
       const values = { 'jobs/7': 'x'.repeat(2_000), '/a//../b': '', 'ä +%?#': quotes };
       for (const [key, value] of Object.entries(values)) {
         const version = await kv.set(key, value);

@@ -8,23 +8,17 @@ import { startWorkload } from './workload.js';
 
 vi.setConfig({ testTimeout: 600_000 });
 
-test.each([
-  ['with', true],
-  ['without', false],
-])(
-  'current clients, direct or not, and one of 1.2 work while its nodes %s write ids are upgraded',
-  async (_, hasIds) => {
-    const { KvClient: OldClient } = await import(join(builtRelease(), 'dist/client/index.js'));
-    const nodes = await startCluster(releasedProgram(), ['a', 'b', 'c'], { hasIds });
-    if (hasIds) await untilWriteIds(nodes);
-    const isDirect = (at: number) => at !== 1;
-    const { failures, progress, check } = await startWorkload(nodes, { OldClient, isDirect, timeoutMs: WAIT.timeout });
+test('current clients, direct or not, and one of 2.0 work while its nodes are upgraded', async () => {
+  const { KvClient: OldClient } = await import(join(builtRelease(), 'dist/client/index.js'));
+  const nodes = await startCluster(releasedProgram(), ['a', 'b', 'c']);
+  await untilWriteIds(nodes);
+  const isDirect = (at: number) => at !== 1;
+  const { failures, progress, check } = await startWorkload(nodes, { OldClient, isDirect, timeoutMs: WAIT.timeout });
+  await progress();
+  for (const node of nodes) {
+    await restart(node, await currentProgram());
     await progress();
-    for (const node of nodes) {
-      await restart(node, await currentProgram());
-      await progress();
-    }
-    await check();
-    if (hasIds) expect(failures).toEqual([]);
-  },
-);
+  }
+  await check();
+  expect(failures).toEqual([]);
+});

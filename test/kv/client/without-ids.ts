@@ -1,28 +1,24 @@
-import { join } from 'node:path';
-import { builtRelease } from '../../../scripts/build/built-release.mjs';
+import { pathToFileURL } from 'node:url';
+import { compiledSourceDir } from '../../support/compiled.js';
+import { temporaryFiles } from '../../support/temporary-files.js';
 
-/** Writes the directory of each member of the cluster `flags` into `folder`. It has no write ids for as long as release 1.2 runs it. */
-export async function foundWithoutIds(folder: string, voters: readonly string[]): Promise<void> {
-  const { ReplicatedMap } = await import(join(builtRelease(), 'dist/host/index.js'));
-  const { MemoryNetwork, MockRpcDriver } = await import(join(builtRelease(), 'dist/testing/index.js'));
-  const network = new MemoryNetwork();
-  const options = { cluster: { name: 'flags', voters }, timeoutMs: 60_000, handler: { asyncError: () => undefined } };
-  const maps = await Promise.all(
-    voters.map((id) =>
-      ReplicatedMap.start({
-        ...options,
-        id,
-        rpc: new MockRpcDriver(network),
-        initialClusterState: 'new',
-        directory: join(folder, id),
-      }),
-    ),
+/**
+ * Returns a `graft` command whose maps support only machine version 3, the last one without write ids. It stands for a
+ * cluster with older stored data, or with a member that has been down since its founding.
+ */
+export async function programWithoutIds(): Promise<string> {
+  const source = pathToFileURL(await compiledSourceDir()).href;
+  const write = await temporaryFiles();
+  return await write(
+    'without-ids.mjs',
+    `import { Replica } from '${source}/replica/index.js';
+    import { MAP_VERSION } from '${source}/replica/machine/first-index.js';
+
+    const { startMap } = Replica;
+    Replica.startMap = (options, size) => {
+      options.machine[MAP_VERSION] = 3;
+      return startMap(options, size);
+    };
+    await import('${source}/cli/unbundled-main.js');`,
   );
-  try {
-    // A transaction waits for the map's founding version.
-    await maps[0].transaction({ writes: [{ key: 'founded', delete: true }] });
-    await Promise.all(maps.map((map) => map.get('founded')));
-  } finally {
-    await Promise.all(maps.map((map) => map.close()));
-  }
 }

@@ -16,6 +16,7 @@ import { gateway, rejects, relay } from './gateway.js';
 import { startHaproxy } from './haproxy.js';
 import { recordWrites } from './sent-writes.js';
 import { expectIdsOff, expectIdsOn, restart } from './upgrade.js';
+import { programWithoutIds } from './without-ids.js';
 import { startWorkload } from './workload.js';
 
 vi.setConfig({ testTimeout: 900_000 });
@@ -64,7 +65,7 @@ async function untilCompared(nodes: readonly KvNode[]): Promise<void> {
 
 test('a cluster without write ids gets them once its leader is upgraded and all members are up', async () => {
   const current = await currentProgram();
-  const nodes = await startCluster(releasedProgram(), ['a', 'b', 'c'], { hasIds: false });
+  const nodes = await startCluster(await programWithoutIds(), ['a', 'b', 'c']);
   const [a, b, c] = nodes;
   const { copies } = recordWrites();
   const { progress, check } = await startWorkload(nodes, { timeoutMs: WAIT.timeout });

@@ -7,6 +7,7 @@ import { expectExactlyOnce } from './faulty-cluster.js';
 import { clientOf, failureOf, gateway, relay } from './gateway.js';
 import { loseNextResponse } from './lost-response.js';
 import { expectIdsOff, expectIdsOn, restart } from './upgrade.js';
+import { programWithoutIds } from './without-ids.js';
 
 const PATIENT = { timeoutMs: WAIT.timeout };
 vi.setConfig({ testTimeout: 600_000 });
@@ -28,7 +29,7 @@ async function lossyLinkTo({ url }: KvNode) {
 // A single node has no peer that could refill its directory.
 test('a map without write ids gets them from the upgrade, also after a snapshot, and keeps them after a rollback', async () => {
   const current = await currentProgram();
-  const nodes = await startCluster(releasedProgram(), ['a'], { hasIds: false });
+  const nodes = await startCluster(await programWithoutIds(), ['a']);
   const [node] = nodes;
   const kv = clientOf(nodes, PATIENT);
   // Without ids, a write can fail whenever a stall costs the node its lease.
@@ -38,7 +39,7 @@ test('a map without write ids gets them from the upgrade, also after a snapshot,
   expect(await failureOf(lost)).toMatch(/^OUTCOME_UNKNOWN /);
   await vi.waitUntil(
     async () => {
-      // JSON makes six bytes of each of these, so few writes fill the log. Release 1.2 takes 256 KiB of JSON.
+      // JSON makes six bytes of each of these, so few writes fill the log.
       await set('filler', '\u0001'.repeat(40 * 1_024));
       return (await readdir(node.directory)).some((name) => name.endsWith('.snapshot'));
     },

@@ -67,11 +67,7 @@ test('a dead leader is forgotten a week after its last heartbeat, or first if th
   const leaders = ([election]) => [{ session: Number(election), elections: [{ election }] }];
   const tracker = new OrphanTracker({ directoryOf: () => ({ leaders, members: () => [] }) }, 2);
   const lead = (session: number, nowMs: number) =>
-    tracker.receive(
-      'orders',
-      { session, tracksOrphans: true, claims: [{ election: String(session), kind: 'leads' }] },
-      nowMs,
-    );
+    tracker.receive('orders', { session, claims: [{ election: String(session), kind: 'leads' }] }, nowMs);
   const orphanedAt = (nowMs: number) => tracker.addTo({ pool: 'orders', elections: [] }, nowMs).orphaned;
   lead(1, 0);
   lead(2, 0);

@@ -9,11 +9,12 @@ beforeAll(() => {
   release = Object.assign({}, ...['replica', 'nats', 'client'].map((name) => require(`graft-election/${name}`)));
 }, 600_000);
 
-test.each(['node', 'client'])('a backup with a %s of release 1.2 stays private', async (end) => {
-  expect(await watchedBackup({ [end]: release })).toEqual({ isSaved: true, isLeaked: false, errors: [], warnings: [] });
+test.each(['node', 'client'])('a backup with a %s of release 2.0 stays private', async (end) => {
+  expect(await watchedBackup({ [end]: release })).toEqual({ isSaved: true, isLeaked: false, errors: [] });
 });
 
-test('a client of 1.2 that may not subscribe to the private subject still gets its backup on the shared one', async () => {
-  const outcome = await watchedBackup({ client: release, user: 'oldOperator' });
-  expect(outcome).toMatchObject({ isSaved: true, isLeaked: true, errors: [] });
+test('a client of 2.0 still finds out that a node may not publish to the private subject', async () => {
+  const refusal = { code: 'DRIVER_FAILED', message: expect.stringContaining('let a publish to') };
+  const outcome = await watchedBackup({ client: release, nodeUser: 'narrowNode' });
+  expect(outcome).toMatchObject({ refusal, isSaved: false, isLeaked: false, errors: [] });
 });

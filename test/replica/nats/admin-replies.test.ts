@@ -8,35 +8,35 @@ import { CURRENT, watchedBackup } from './admin-stage.js';
 
 describe.each(variants(CLIENTS))('$name', ({ connect: dial }) => {
   test('a status user receives nothing of a backup', async () => {
-    expect(await watchedBackup({ dial })).toEqual({ isSaved: true, isLeaked: false, errors: [], warnings: [] });
+    expect(await watchedBackup({ dial })).toEqual({ isSaved: true, isLeaked: false, errors: [] });
   });
 
   test.each([
     [{ user: 'monitor' }, 'let this user subscribe to graft.orders.*.from.admin'],
     [{ user: 'listener' }, 'does not let this user publish to graft.orders.a.to.admin'],
-    [{ user: 'oldOperator' }, 'let this user subscribe to graft.orders.*.from.admin'],
+    [{ user: 'narrowOperator' }, 'let this user subscribe to graft.orders.*.from.admin'],
     [{ nodeUser: 'narrowNode' }, 'let a publish to graft.orders.*.from.admin'],
   ])('without a permission (%o) it fails unsent, and names it', async (users, advice) => {
     const refusal = { code: 'DRIVER_FAILED', message: expect.stringContaining(advice) };
     const outcome = await watchedBackup({ dial, ...users });
-    expect(outcome).toMatchObject({ refusal, isSaved: false, isLeaked: false, errors: [], warnings: [] });
+    expect(outcome).toMatchObject({ refusal, isSaved: false, isLeaked: false, errors: [] });
   });
 });
 
-test('a node responds on the shared subject if a client of 1.2 asks for that, and warns once', async () => {
+test('a node sends no backup to the shared subject, and reports a client that asks for that', async () => {
   class SharedSubjectInquirer extends NatsInquirer {
     constructor(connection) {
       super(connection);
       this.exchange = async ({ to, payload }) => {
-        const options = { noMux: true, reply: `graft.orders.${randomUUID()}.answer`, timeout: 10_000 };
+        const options = { noMux: true, reply: `graft.orders.${randomUUID()}.answer`, timeout: 2_000 };
         return (await connection.request(`graft.orders.${to}.to.admin`, payload, options)).data;
       };
     }
   }
   const outcome = await watchedBackup({
-    user: 'oldOperator',
+    user: 'narrowOperator',
     client: { ...CURRENT, NatsInquirer: SharedSubjectInquirer },
   });
-  const warnings = [expect.stringContaining('a client has asked a')];
-  expect(outcome).toEqual({ isSaved: true, isLeaked: true, errors: [], warnings });
+  expect(outcome).toMatchObject({ isSaved: false, isLeaked: false });
+  expect(outcome.errors).toContain('MALFORMED_MESSAGE');
 });

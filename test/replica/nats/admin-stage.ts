@@ -7,7 +7,6 @@ import { ReplicatedMap } from '../../../src/replica/index.js';
 import { NatsInquirer, NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { QUICK } from '../../cli/backup/stage.js';
 import { scratchDirectory } from '../../storage/scratch.js';
-import { recordWarnings } from '../../support/warnings.js';
 
 const VALUE = 'a-value-for-clients-only';
 const subjects = (...tails: string[]) => tails.map((tail) => `graft.orders.${tail}`);
@@ -17,7 +16,7 @@ const PERMISSIONS = {
   monitor: { publish: subjects('status'), subscribe: subjects('*.answer') },
   listener: { publish: subjects('status'), subscribe: subjects('*.answer', '*.from.admin') },
   operator: { publish: subjects('status', '*.to.admin'), subscribe: subjects('*.answer', '*.from.admin') },
-  oldOperator: { publish: subjects('status', '*.to.admin'), subscribe: subjects('*.answer') },
+  narrowOperator: { publish: subjects('status', '*.to.admin'), subscribe: subjects('*.answer') },
 };
 export const CURRENT = { ClusterClient, NatsInquirer, NatsRpcDriver, ReplicatedMap };
 
@@ -29,7 +28,6 @@ export async function watchedBackup({
   client = CURRENT,
   dial = connect,
 }) {
-  const warnings = recordWarnings();
   const users = Object.entries(PERMISSIONS).map(([user, permissions]) => ({ user, password: 'p', permissions }));
   const server = await NatsServer.start({ config: `authorization: ${JSON.stringify({ users })}` });
   onTestFinished(() => server.stop());
@@ -65,6 +63,5 @@ export async function watchedBackup({
     isSaved: backups?.every((backup) => backup.includes(VALUE)) ?? false,
     isLeaked: received.includes(VALUE) || received.includes('"result"'),
     errors,
-    warnings: (await warnings()).map(String).filter((text) => text.includes('*.answer')),
   };
 }

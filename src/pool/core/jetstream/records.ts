@@ -136,7 +136,7 @@ export type Notice =
       readonly member: NodeId;
       readonly everyMs: number;
       readonly groups?: readonly ShardCount[] | undefined;
-      /** Kept apart, as members of 1.2 send and expect them. */
+      /** Kept apart, as other members expect them. */
       readonly pausedGroups?: readonly ShardCount[] | undefined;
     }
   | { readonly kind: 'absent'; readonly session: Session }

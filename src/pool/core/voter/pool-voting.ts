@@ -17,7 +17,7 @@ import { type KnownSession, Sessions } from './sessions.js';
 import type { VoterOutbox } from './voter-io.js';
 
 /** The fields that are the same in all responses to one heartbeat. */
-type AnswerHeader = Pick<Answer, 'epoch' | 'shares' | 'readsNames' | 'neededNames'>;
+type AnswerHeader = Pick<Answer, 'epoch' | 'shares' | 'neededNames'>;
 
 /** The state shared by all pools of one voter. */
 export interface VoterContext {
@@ -86,7 +86,6 @@ export class PoolVoting {
       epoch,
       // After the claims, since the shards that they release or win count.
       shares: unmet && this.#sharesOf(session, unmet, nowMs),
-      ...(frame.namedGroups !== undefined && { readsNames: true }),
       ...(unmet?.neededNames !== undefined && { neededNames: unmet.neededNames }),
     };
     // Respond separately without the votes, or a slow disk could cost this session its leases in other elections.

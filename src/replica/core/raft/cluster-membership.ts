@@ -241,7 +241,7 @@ export class ClusterMembership {
 
   /**
    * A report of a leader can hold the sender of a hello for good. So a replica whose leader may be long dead adds the
-   * answer `unknown`. It still sets `hasLeader`, since nodes of 1.2 expect both.
+   * answer `unknown`. It still sets `hasLeader`, since peers expect both.
    */
   #reportLeader(hello: Hello | undefined, at: Instant): Pick<SeatNotice, 'hasLeader' | 'answer'> {
     if (this.#ledBy === 'nobody' || this.#succession.isHeld) return { hasLeader: false };

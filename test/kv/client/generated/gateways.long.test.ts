@@ -4,7 +4,9 @@ import { inspect } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WriteCopies } from '../../../../src/kv/client/kv-copies.js';
 import { KvEndpoint } from '../../../../src/kv/client/kv-endpoint.js';
-import { currentProgram, releasedProgram, startCluster, untilWriteIds } from '../cluster.js';
+import { currentProgram, startCluster, untilWriteIds } from '../cluster.js';
+import { expectIdsOff } from '../upgrade.js';
+import { programWithoutIds } from '../without-ids.js';
 import { Upstreams } from './generated-gateway.js';
 import { type Check, mayCrash, refusesTxn, type World } from './promises.js';
 import { drawWorld, runSeed, type Setting } from './scenario.js';
@@ -18,11 +20,10 @@ vi.setConfig({ testTimeout: 600_000 + 2_000 * (LAST - FIRST) });
 
 /** Starts a cluster with write ids, and one without. */
 async function setUp(): Promise<Setting> {
-  const program = await currentProgram();
-  const [withIds, withoutIds] = await Promise.all(
-    [true, false].map((hasIds) => startCluster(hasIds ? program : releasedProgram(), ['a', 'b', 'c'], { hasIds })),
-  );
+  const programs = [await currentProgram(), await programWithoutIds()];
+  const [withIds, withoutIds] = await Promise.all(programs.map((program) => startCluster(program, ['a', 'b', 'c'])));
   await untilWriteIds(withIds);
+  await expectIdsOff(withoutIds);
   const clusters = { withIds: new Upstreams(withIds), withoutIds: new Upstreams(withoutIds) };
   onTestFinished(() => {
     for (const upstreams of Object.values(clusters)) upstreams.close();

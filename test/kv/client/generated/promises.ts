@@ -22,7 +22,7 @@ export interface Call {
   readonly key: string;
   /** No other call has it. A value begins with it. */
   readonly tag: string;
-  /** JSON makes an `escaped` value six times as long, which is more than nodes of 1.2 take. */
+  /** JSON makes an `escaped` value six times as long. */
   readonly size: 'small' | 'large' | 'escaped';
   readonly abortsAfterMs?: number;
 }

@@ -1,4 +1,4 @@
-// One seed: two new clients make calls through a gateway and its faults. Then they, a third one and one of release 1.2 make
+// One seed: two new clients make calls through a gateway and its faults. Then they, a third one and one of release 2.0 make
 // the same calls without faults.
 import { isDeepStrictEqual } from 'node:util';
 import type { KvClient } from '../../../../src/kv/client/kv-client.js';
@@ -9,7 +9,6 @@ import {
   checkWrites,
   isInDoubt,
   type Outcome,
-  refusesTxn,
   type Violation,
   type World,
 } from './promises.js';
@@ -26,7 +25,7 @@ const MAX_CALLBACKS = 40;
 const tagOf = (value: string | undefined) => value?.split(' ')[0];
 
 export interface Setting {
-  /** The client of release 1.2. */
+  /** The client of release 2.0. */
   readonly reference: ClientCode;
   readonly clusters: { readonly withIds: Upstreams; readonly withoutIds: Upstreams };
 }
@@ -64,7 +63,7 @@ export async function runSeed(seed: number, { reference, clusters }: Setting, { 
       gateway.log.push(`The routine of client ${reports.length}:`);
       reports.push({ results: await clock.run(runRoutine(kv, gateway)), methods: [...gateway.writeMethods].sort() });
     }
-    violations.push(...compareRoutines(world, reports));
+    violations.push(...compareRoutines(reports));
     return { world, violations, outcomes, log: gateway.log };
   } finally {
     for (const kv of clients) await kv.close();
@@ -179,13 +178,12 @@ async function runRoutine(kv: KvClient, { writeMethods }: GeneratedGateway): Pro
   return results;
 }
 
-function compareRoutines(world: World, [first, second, fresh, reference]): Violation[] {
+function compareRoutines([first, second, fresh, reference]): Violation[] {
   const texts = [first, second]
     .filter((report) => !isDeepStrictEqual(report, fresh))
     .map((report) => `after the faults: ${JSON.stringify(report)}; a new client: ${JSON.stringify(fresh)}`);
   for (const name of Object.keys(ROUTINE))
-    if (reference.results[name] && !fresh.results[name] && (name === 'renew' || !refusesTxn(world)))
-      texts.push(`${name} succeeds only with the client of 1.2`);
+    if (reference.results[name] && !fresh.results[name]) texts.push(`${name} succeeds only with the client of 2.0`);
   if (fresh.methods.some((method) => method !== 'POST' && method !== 'PATCH'))
     texts.push(`writes use ${fresh.methods}`);
   return texts.map((text) => ({ check: 'lasting harm', text }));

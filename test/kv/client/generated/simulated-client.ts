@@ -1,4 +1,4 @@
-// Runs a client of this code or of release 1.2 in simulated time, while its requests reach real nodes. Time stands still during each of those
+// Runs a client of this code or of release 2.0 in simulated time, while its requests reach real nodes. Time stands still during each of those
 // requests, and only one is in flight, so a seed decides the order of everything.
 import { join } from 'node:path';
 import { builtRelease } from '../../../../scripts/build/built-release.mjs';

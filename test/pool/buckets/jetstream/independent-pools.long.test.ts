@@ -12,7 +12,7 @@ const LIMIT = { timeout: 30_000 };
 const builds = { current: Pool };
 
 beforeAll(async () => {
-  builds['1.2'] = (await import(pathToFileURL(join(builtRelease(), 'dist/pool/index.js')).href)).Pool;
+  builds['2.0'] = (await import(pathToFileURL(join(builtRelease(), 'dist/pool/index.js')).href)).Pool;
 }, 900_000);
 
 async function startLeader(server: JetstreamCluster, build: string, bucket: string): Promise<Pool> {
@@ -25,8 +25,8 @@ async function startLeader(server: JetstreamCluster, build: string, bucket: stri
 
 test.concurrent.each([
   ['current', 'current'],
-  ['current', '1.2'],
-  ['1.2', 'current'],
+  ['current', '2.0'],
+  ['2.0', 'current'],
 ])('a pool on %s and a later one on %s both lead, also after a restart', async (first, second) => {
   await using server = await JetstreamCluster.start(1);
   await using staging = await startLeader(server, first, 'staging');

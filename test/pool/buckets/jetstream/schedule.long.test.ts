@@ -213,7 +213,7 @@ test(`a job that fails, hangs and is triggered by hand runs through ${FAULTS} ki
   );
 });
 
-test('a member and the commands of release 1.2 share the pool with a schedule, and report nothing', async () => {
+test('a member and the commands of release 2.0 share the pool with a schedule, and report nothing', async () => {
   const flags = [...poolFlags('mixed'), '--promise', '3s'];
   const old = (...words: string[]) => kept(GraftProcess.startProgram(released, words));
   const member = old('run', ...flags, '--election', 'other', '--member', 'old', '--', 'sleep', '600');
