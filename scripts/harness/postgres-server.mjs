@@ -116,12 +116,13 @@ export class PostgresServer {
  * Starts PgBouncer in transaction mode, with fewer server connections than most tests have members.
  * @param {string} program
  * @param {{ port: number }} server
+ * @param {{ login?: string, role?: string }} [names] as on hosted poolers, the `login` can stand for another `role`.
  */
-export async function startPgBouncer(program, server) {
+export async function startPgBouncer(program, server, { login = 'graft', role } = {}) {
   const port = await freePort();
   const settings = [
     '[databases]',
-    `postgres = host=127.0.0.1 port=${server.port}`,
+    `postgres = host=127.0.0.1 port=${server.port} ${role === undefined ? '' : `user=${role} password=${PASSWORD}`}`,
     '[pgbouncer]',
     'listen_addr = 127.0.0.1',
     `listen_port = ${port}`,
@@ -133,12 +134,12 @@ export async function startPgBouncer(program, server) {
     'server_round_robin = 1',
     ...(isRoot ? ['user = nobody'] : []),
   ];
-  const folder = await createFolder({ 'pgbouncer.ini': settings.join('\n'), users: `"graft" "${PASSWORD}"` });
+  const folder = await createFolder({ 'pgbouncer.ini': settings.join('\n'), users: `"${login}" "${PASSWORD}"` });
   const child = new Subprocess(program, ['pgbouncer.ini'], { cwd: folder });
   await child.prints(/process up/);
   return {
     port,
-    url: urlAt(port),
+    url: urlAt(port).replace('graft:', `${login}:`),
     async [Symbol.asyncDispose]() {
       await child.stop();
       await rm(folder, { recursive: true, force: true });

@@ -61,7 +61,7 @@ export function readBackendFlags(flags: FlagValues): 'postgres' | 'jetstream' | 
 }
 
 /** @throws GraftError `INVALID_OPTION`, which names the flag or the variable. */
-export function readPostgresFlags(flags: FlagValues): { readonly config: object; readonly schema: string } {
+export function readPostgresFlags(flags: FlagValues): { readonly config: object; readonly schema: string | undefined } {
   const config = parsePostgresSource(flags.text('postgres'), flags.source('postgres'));
   return {
     config,

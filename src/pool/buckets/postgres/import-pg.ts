@@ -10,7 +10,7 @@ export interface PgResult {
 export interface PgClient {
   readonly host: string;
   readonly port: number;
-  readonly user: string | undefined;
+  readonly ssl: unknown;
   readonly connection: { readonly stream: { destroy(): void } };
   connect(): Promise<unknown>;
   /** `text` has several statements, and there is one result for each. */
@@ -19,14 +19,27 @@ export interface PgClient {
   end(): Promise<void>;
 }
 
+/** The options of a client or a pool that the driver reads itself. */
+export interface PgConfig {
+  readonly Client?: Pg['Client'];
+  readonly password?: unknown;
+  readonly stream?: unknown;
+  readonly connectionTimeoutMillis?: number;
+  readonly onConnect?: (client: PgClient) => unknown;
+}
+
 export interface Pg {
   readonly Client: new (config: object) => PgClient;
   readonly escapeLiteral: (text: string) => string;
   readonly escapeIdentifier: (name: string) => string;
 }
 
-/** @throws GraftError `MISSING_PACKAGE` */
+/** @throws GraftError `MISSING_PACKAGE`; `INVALID_OPTION` if `pg` would use libpq. */
 export async function importPg(): Promise<Pg> {
+  if (process.env['NODE_PG_FORCE_NATIVE']) {
+    const text = 'NODE_PG_FORCE_NATIVE is set, but a pool cannot end a hanging connection of libpq: unset it';
+    throw new GraftError('INVALID_OPTION', `${text}, and use pg.native for the service's own queries`);
+  }
   let pg: Pg;
   try {
     // Written as a literal so that bundlers can follow it.

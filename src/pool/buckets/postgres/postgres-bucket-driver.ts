@@ -1,9 +1,11 @@
 import { GraftError } from '../../../base/errors.js';
+import { bindContext } from '../../../runtime/async-context.js';
 import { systemClock } from '../../../runtime/clock.js';
 import { Attempt, within } from '../../../runtime/timeouts.js';
 import type { BucketContext, BucketServers, ObservableBucketDriver, ObservedBucket } from '../bucket-driver.js';
 import { importPg } from './import-pg.js';
 import { fromBase64, PostgresBucket, type PostgresBucketSettings } from './postgres-bucket.js';
+import { DEFAULT_SCHEMA } from './postgres-options.js';
 import { POSTGRES_WORDS } from './postgres-words.js';
 import { Tables } from './tables.js';
 
@@ -14,15 +16,22 @@ const MAX_POLL_MS = 250;
 const POLLS_PER_PROMISE = 12;
 /** A command waits for responses, and does not run for long. */
 const OBSERVER_POLL_MS = 50;
-/** Leaves time for TLS and a login, however short `promiseMs` is. */
+/** A slow response does not cost the connection, however short `promiseMs` is. */
 const MIN_TIMEOUT_MS = 3_000;
 const DESCRIBE_TIMEOUT_MS = 1_000;
 const MAX_LISTED_KEYS = 100_000;
 
+/**
+ * Runs a bucket in the async context in which this module was loaded, since Node.js offers no empty one. In that of
+ * `Pool.join`, an instrumentation of `pg` would add every poll to the caller's trace.
+ */
+const openDetached = bindContext((bucket: PostgresBucket) => bucket.open());
+
 export interface PostgresDriverSettings {
   /** The result of `parsePostgresSource`. */
   readonly config: object;
-  readonly schema: string;
+  /** The result of `parsePostgresSchema`. */
+  readonly schema: string | undefined;
   readonly promiseMs: number;
   readonly openTimeoutMs: number;
 }
@@ -75,17 +84,18 @@ export class PostgresBucketDriver implements ObservableBucketDriver {
     const { config, schema, promiseMs, openTimeoutMs } = this.#settings;
     const pg = await importPg();
     signal?.throwIfAborted();
-    const tables = new Tables(pg, { schema, scope: context.scope });
+    const tables = new Tables(pg, { schema: schema ?? DEFAULT_SCHEMA, scope: context.scope });
     const timeoutMs = Math.max(MIN_TIMEOUT_MS, Math.ceil(promiseMs / 3));
-    const bucket = new PostgresBucket(context, { ...role, pg, config, tables, timeoutMs });
+    const checksSearchPath = schema === undefined;
+    const bucket = new PostgresBucket(context, { ...role, pg, config, tables, timeoutMs, checksSearchPath });
     const expired = (): GraftError => {
       const { message = `PostgreSQL at ${bucket.address} does not respond`, cause } = bucket.failure ?? {};
-      const text = `${message}. Gave up after ${openTimeoutMs} ms: check the server and its address`;
+      const text = `${message}. Gave up after ${openTimeoutMs} ms: check the server, its address, the login and the TLS settings`;
       return new GraftError('DRIVER_FAILED', text, { cause });
     };
     const attempt = new Attempt({ limitMs: openTimeoutMs, expired, signal });
     try {
-      await attempt.settle(bucket.open());
+      await attempt.settle(openDetached(bucket));
       return { bucket, tables };
     } catch (error) {
       await bucket.close();

@@ -4,7 +4,7 @@ import { Cancellation, pause, within } from '../../../runtime/timeouts.js';
 import type { BucketContext, BucketWrite, OpenBucket } from '../bucket-driver.js';
 import type { PgResult } from './import-pg.js';
 import { type ConnectionSettings, PostgresConnection } from './postgres-connection.js';
-import { KEEP_MESSAGES_MS, MAX_SWEPT, type OutgoingNotice, type Tables } from './tables.js';
+import { COMMIT_DURABLY, KEEP_MESSAGES_MS, MAX_SWEPT, type OutgoingNotice, type Tables } from './tables.js';
 
 const CLOSE_TIMEOUT_MS = 1_000;
 const BACKOFF_STEP_MS = 50;
@@ -18,7 +18,7 @@ export interface PostgresBucketSettings extends Omit<ConnectionSettings, 'signal
   readonly pollMs: number;
 }
 
-/** The requests that go into one transaction. */
+/** The requests that go into one round trip. */
 class Batch {
   readonly writes: (BucketWrite & { readonly request: number })[] = [];
   readonly notices: OutgoingNotice[] = [];
@@ -36,7 +36,7 @@ class Batch {
 }
 
 /**
- * A bucket in two tables of PostgreSQL. One transaction is in flight. It carries all queued requests, and polls for the
+ * A bucket in two tables of PostgreSQL. One query is in flight. It carries all queued requests, and polls for the
  * messages of others. Without LISTEN, it behaves the same behind a pooler.
  */
 export class PostgresBucket implements OpenBucket {
@@ -53,7 +53,7 @@ export class PostgresBucket implements OpenBucket {
   #running: Promise<void> = Promise.resolve();
   #isClosing = false;
   #lastPoll: { readonly cursor: string; readonly incarnation: string; readonly atMs: number } | undefined;
-  #sweepMs = Number.NEGATIVE_INFINITY;
+  #sweepMs = performance.now();
   #outage = { sinceMs: 0, lastMs: Number.NEGATIVE_INFINITY, reported: new Set<string>() };
 
   constructor(context: BucketContext, settings: PostgresBucketSettings) {
@@ -105,12 +105,13 @@ export class PostgresBucket implements OpenBucket {
     this.#idle.abort();
     await within(systemClock, CLOSE_TIMEOUT_MS, this.#running);
     this.#stopped.abort();
-    this.#connection.disconnect();
+    this.#connection.close();
     this.#queued.drop();
   }
 
   async #run(): Promise<void> {
     for (let failures = 0; !this.#stopped.signal.aborted;) {
+      if (failures === 0 && !this.#isClosing) await this.#sweepIfDue();
       if (this.#queued.isEmpty && !this.#isClosing) {
         this.#idle = new Cancellation();
         await pause(this.#settings.pollMs, this.#idle);
@@ -120,6 +121,29 @@ export class PostgresBucket implements OpenBucket {
       // After one failure it reconnects at once, so that a reset connection costs no lease.
       if (failures > 1 && !this.#isClosing) await this.#backOff(failures);
     }
+  }
+
+  /** A sweep lets queued requests go first, unless it is long overdue. */
+  async #sweepIfDue(): Promise<void> {
+    if (performance.now() < this.#sweepMs + (this.#queued.isEmpty ? 0 : KEEP_MESSAGES_MS)) return;
+    const messages = await this.#trySweep(this.#tables.sweepMessages());
+    const keys = messages > 0 ? await this.#trySweep(this.#tables.sweepKeys()) : 0;
+    // The jitter keeps members that have started together from sweeping together.
+    const waitMs = Math.max(messages, keys) === MAX_SWEPT ? 0 : KEEP_MESSAGES_MS * (0.5 + Math.random());
+    this.#sweepMs = performance.now() + waitMs;
+  }
+
+  /** Returns the number of deleted rows. A renewal can wait for it as long as for a poll, and does not share its failure. */
+  async #trySweep(statement: string): Promise<number> {
+    // On a large table, compiling the statement would take longer than this timeout.
+    const settings = [
+      `statement_timeout = ${Math.ceil(this.#settings.pollMs)}`,
+      'jit = off',
+      'synchronous_commit = off',
+    ];
+    const statements = [...settings.map((setting) => `SET LOCAL ${setting}`), statement];
+    const results = await this.#connection.transact(statements).catch(() => undefined);
+    return results?.[0]?.rowCount ?? 0;
   }
 
   #backOff(failures: number): Promise<void> {
@@ -152,20 +176,19 @@ export class PostgresBucket implements OpenBucket {
     }
     const writes = [...byKey.values()];
     const beganMs = performance.now();
-    const isSweeping = beganMs >= this.#sweepMs;
-    if (isSweeping) this.#sweepMs = beganMs + KEEP_MESSAGES_MS;
 
-    const statements: string[] = [];
-    const add = (statement: string): number => statements.push(statement) - 1;
-    const writeAt = writes.length > 0 ? add(tables.write(writes)) : -1;
-    if (notices.length > 0) add(tables.tell(notices, writes.length));
+    // The server sends rows before it commits, and a send to a vanished member blocks. So the writes, whose result fits into
+    // the socket's buffer, commit and release their locks before anything is read.
+    const writing = writes.length > 0 ? [COMMIT_DURABLY, tables.write(writes)] : [];
+    const writeAt = writing.length - 1;
+    if (notices.length > 0) writing.push(tables.tell(notices, writes.length));
+    const reading: string[] = [];
+    const add = (statement: string): number => writing.length + reading.push(statement) - 1;
     const readAt = reads.length > 0 ? add(tables.read(reads.map(({ key }) => key))) : -1;
     const queriesAt = queries.map(({ statement }) => add(statement));
-    const sweepsAt = isSweeping ? tables.sweep().map(add) : [];
     const pollAt = add(tables.poll(this.#context.ear, this.#lastPoll?.cursor));
-    const results = await this.#connection.transact(statements);
+    const results = await this.#connection.transact(...[writing, reading].filter(({ length }) => length > 0));
 
-    if (sweepsAt.some((at) => results[at]?.rowCount === MAX_SWEPT)) this.#sweepMs = beganMs;
     const rowsAt = (at: number) => new Map(results[at]?.rows.map((row) => [Number(row['i']), row]));
     const [written, found] = [rowsAt(writeAt), rowsAt(readAt)];
     for (const [i, { request }] of writes.entries()) {

@@ -1,42 +1,48 @@
-import { causeText, GraftError, rawMessage } from '../../../base/errors.js';
+import { Socket } from 'node:net';
+import { causeText, GraftError } from '../../../base/errors.js';
 import { Attempt } from '../../../runtime/timeouts.js';
-import type { Pg, PgClient, PgResult } from './import-pg.js';
-import { FORMAT, type Tables } from './tables.js';
+import { NameResolver } from '../../../transport/name-resolver.js';
+import type { Pg, PgClient, PgConfig, PgResult } from './import-pg.js';
+import { NO_PRIVILEGE, type Setup, setUp } from './postgres-setup.js';
 
-/** The first version with `xid8`. */
-const MIN_VERSION = 13;
-const NO_PRIVILEGE = '42501';
+const FIRST_CONNECT_TIMEOUT_MS = 3_000;
+const MAX_CONNECT_TIMEOUT_MS = 30_000;
+/** The codes of `statement_timeout` and `lock_timeout`. */
+const TIMED_OUT: readonly unknown[] = ['57014', '55P03'];
 /** The service may have replaced the global type parsers of `pg`. */
 const AS_TEXT = { getTypeParser: () => String };
 
-export interface ConnectionSettings {
+export interface ConnectionSettings extends Pick<Setup, 'tables' | 'createsTables' | 'checksSearchPath'> {
   readonly pg: Pg;
-  /** The configuration of a `pg.Client`. */
-  readonly config: object;
-  readonly tables: Tables;
+  /** It is read for each connection, since a service may replace the password in it. */
+  readonly config: PgConfig;
   /** How long the server may take to respond, after which the connection is replaced. */
   readonly timeoutMs: number;
-  /** False for an operator's command, which must leave no tables in a database that it was given by mistake. */
-  readonly createsTables: boolean;
   /** Ends the operation in progress. */
   readonly signal: AbortSignal;
 }
 
-/** One connection to the primary, which is opened when needed and dropped after any error. It keeps no session state. */
+/** One connection to the primary, which is opened when needed. It keeps no session state. */
 export class PostgresConnection {
   /** The server's host and port. */
   readonly address: string;
   readonly #settings: ConnectionSettings;
-  readonly #role: string;
+  readonly #resolver = new NameResolver();
+  #connectTimeoutMs = FIRST_CONNECT_TIMEOUT_MS;
   #client: PgClient | undefined;
+  /** The latest client that has passed {@link setUp}. */
+  #checked: PgClient | undefined;
 
   /** @throws GraftError `INVALID_OPTION` if `pg` refuses the configuration, or cannot read a file that it names. */
   constructor(settings: ConnectionSettings) {
     this.#settings = settings;
     try {
-      const { host, port, user = '' } = new settings.pg.Client(settings.config);
+      // A client calls `stream` when it is created, which may open a socket.
+      const { host, port, ssl } = new settings.pg.Client({ ...settings.config, stream: undefined });
+      // `pg` would throw this where nobody can catch it.
+      if (typeof ssl === 'string')
+        throw new TypeError('ssl must be a boolean or the options of TLS, or sslmode in a URL');
       this.address = `${host}:${port}`;
-      this.#role = user;
     } catch (error) {
       // It is not kept as the cause, since an error about a URL has that URL as a field.
       throw new GraftError('INVALID_OPTION', `pg refuses the URL or options of PostgreSQL: ${causeText(error)}`);
@@ -44,101 +50,107 @@ export class PostgresConnection {
   }
 
   /**
-   * Runs `statements` as one transaction, and resolves with their results after the commit. Call it once at a time.
-   * @throws GraftError `BUCKET_UNFIT` or `DRIVER_FAILED` if the set-up is wrong, and `DRIVER_DISCONNECTED` if trying again
-   *   may help. The transaction may still have been committed.
+   * Runs each list of statements as a transaction, all in one round trip. After the last commit, it resolves with the results
+   * of those that read or write rows. Call it once at a time.
+   * @throws GraftError `DRIVER_DISCONNECTED` if trying again may help, and another code if the set-up is wrong. The
+   *   transactions may still have been committed.
    */
-  async transact(statements: readonly string[]): Promise<readonly PgResult[]> {
+  async transact(...transactions: readonly (readonly string[])[]): Promise<readonly PgResult[]> {
     try {
-      return await this.#query(this.#client ?? (await this.#connect()), statements);
+      const client = this.#client ?? (await this.#connect());
+      if (client !== this.#checked) await this.#check(client);
+      return await this.#query(client, transactions);
     } catch (error) {
-      // The server may have been demoted, and its name may lead to the new primary by now.
-      this.disconnect();
+      // After a timeout the connection is healthy, and a busy service could take its slot. Otherwise the server may have
+      // been demoted, or the tables dropped.
+      if (!TIMED_OUT.includes(Object(error).code)) this.#disconnect();
       throw this.#explain(error);
     }
   }
 
-  disconnect(): void {
+  close(): void {
+    this.#disconnect();
+    this.#resolver.cancel();
+  }
+
+  #disconnect(): void {
     // `end()` alone would wait for a server that does not respond.
     void this.#client?.end();
     this.#client?.connection.stream.destroy();
     this.#client = undefined;
   }
 
+  /** The timeout starts low, so that a hanging proxy costs only seconds, and grows until a slow login fits into it. */
   async #connect(): Promise<PgClient> {
-    const { pg, config, tables, createsTables } = this.#settings;
-    const client = new pg.Client(config);
+    const { pg, config } = this.#settings;
+    const { Client, password, stream = () => this.#createSocket(), connectionTimeoutMillis: givenMs = 0 } = config;
+    const Chosen = Client !== undefined && Client.prototype instanceof pg.Client ? Client : pg.Client;
+    // A pool hides its password from enumeration.
+    const client = new Chosen({ ...config, password, stream });
     this.#client = client;
     // The next transaction then reconnects first, so a reset of an idle connection loses no request.
-    client.on('error', () => client === this.#client && this.disconnect());
-    await this.#inTime(client.connect());
-    const ifDenied = (creation: readonly string[]) => (error: unknown) => {
-      throw Object(error).code === NO_PRIVILEGE ? this.#denied(creation) : error;
-    };
-    // Without USAGE on the schema, not even the existence of the tables is known.
-    const [inspected] = await this.#query(client, [tables.inspect()]).catch(
-      ifDenied(tables.create({ withSchema: false })),
-    );
-    const { version, read_only, schema, comment, has_tables, has_privileges } = inspected?.rows[0] ?? {};
-    const major = Math.floor(Number(version) / 10_000);
-    if (major < MIN_VERSION) throw this.#unfit(`has version ${major}: upgrade it to ${MIN_VERSION} or newer`);
-    if (read_only === 'on') throw this.#unfit('is read-only: connect to the primary, with a role that may write');
-    const format = Number(/^graft-election format (\d+)$/.exec(comment ?? '')?.[1]);
-    if (format > FORMAT) throw this.#unfit(`has graft_keys in format ${format}: upgrade graft-election`);
-    if (has_tables === 't') {
-      if (has_privileges !== 't') throw this.#denied([]);
-      return client;
-    }
-    if (!createsTables) {
-      throw this.#unfit('has no graft_keys: start a member first, or check the database and --postgres-schema');
-    }
-    const creation = tables.create({ withSchema: schema === null });
-    // Two sessions that create a table at once would collide in the catalog, despite `IF NOT EXISTS`.
-    const lock = "SELECT pg_advisory_xact_lock(hashtext('graft_keys'))";
-    await this.#query(client, [lock, ...creation]).catch(ifDenied(creation));
+    client.on('error', () => client === this.#client && this.#disconnect());
+    const limitMs = givenMs > 0 ? Number(givenMs) : this.#connectTimeoutMs;
+    this.#connectTimeoutMs = FIRST_CONNECT_TIMEOUT_MS;
+    const connected = client.connect().then(() => config.onConnect?.(client));
+    await this.#inTime(connected, limitMs, () => {
+      this.#connectTimeoutMs = Math.min(2 * limitMs, MAX_CONNECT_TIMEOUT_MS);
+      return new Error(`connecting and logging in took over ${limitMs} ms`);
+    });
     return client;
   }
 
-  /** Sends one simple query, which the server runs as one transaction without waiting for this client. */
-  async #query(client: PgClient, statements: readonly string[]): Promise<readonly PgResult[]> {
+  /** `pg` has no option `lookup`. Without one, the lookups of abandoned attempts would block those of the service. */
+  #createSocket(): Socket {
+    const socket = new Socket();
+    const [connect, { lookup }] = [socket.connect.bind(socket), this.#resolver];
+    return Object.assign(socket, {
+      connect: (to: number | string, host?: string) =>
+        connect(typeof to === 'string' ? { path: to } : { port: to, host, lookup }),
+    });
+  }
+
+  async #check(client: PgClient): Promise<void> {
+    const { tables, createsTables } = this.#settings;
+    // Only at the join: a change of the role's search path must not stop a running pool.
+    const checksSearchPath = this.#settings.checksSearchPath && this.#checked === undefined;
+    const query = (statements: readonly string[]) => this.#query(client, [statements]);
+    await setUp({ tables, address: this.address, query, createsTables, checksSearchPath });
+    this.#checked = client;
+  }
+
+  /** Sends one simple query, which the server runs to its end without another message from this client. */
+  async #query(client: PgClient, transactions: readonly (readonly string[])[]): Promise<readonly PgResult[]> {
     const { timeoutMs } = this.#settings;
     // These override the defaults of the role, the database and the client.
     const head = [
       'SET TRANSACTION ISOLATION LEVEL READ COMMITTED',
       `SET LOCAL statement_timeout = ${Math.ceil(timeoutMs / 3)}`,
-      "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') IN ('off', 'local')",
     ];
-    const text = [...head, ...statements].join(';\n');
-    const results = await this.#inTime(client.query({ text, types: AS_TEXT, query_timeout: 2 * timeoutMs }));
-    return results.slice(head.length);
+    // BEGIN adopts the statements before it. At their start, it would leave the session in a failed transaction after a timeout.
+    const commit = ['BEGIN', 'COMMIT'];
+    const statements = transactions.flatMap((each, at) => [...(at > 0 ? commit : []), ...head, ...each]);
+    const response = client.query({ text: statements.join(';\n'), types: AS_TEXT, query_timeout: 2 * timeoutMs });
+    const results = await this.#inTime(response, timeoutMs, () => new Error(`no response within ${timeoutMs} ms`));
+    return results.filter(({ rowCount }) => rowCount !== null);
   }
 
-  async #inTime<T>(response: Promise<T>): Promise<T> {
-    const { timeoutMs, signal } = this.#settings;
-    const expired = () => new Error(`no response within ${timeoutMs} ms`);
-    const attempt = new Attempt({ limitMs: timeoutMs, expired, signal });
+  async #inTime<T>(response: Promise<T>, limitMs: number, expired: () => Error): Promise<T> {
+    const attempt = new Attempt({ limitMs, expired, signal: this.#settings.signal });
     return await attempt.settle(response).finally(() => attempt.end());
   }
 
   #explain(cause: unknown): GraftError {
     if (cause instanceof GraftError) return cause;
     const { code } = Object(cause);
-    // PgBouncer and `pg` itself give no specific code for a refused login.
-    const isRefused =
-      /^(?:28|3D|42501)/.test(code) ||
-      /authentication|password|certificate|support SSL|no such/i.test(rawMessage(cause));
-    const text = `PostgreSQL at ${this.address} ${isRefused ? 'cannot be used' : 'is unavailable'}: ${causeText(cause)}`;
-    return isRefused
-      ? new GraftError('DRIVER_FAILED', `${text}. Check the URL, the login and the TLS settings`, { cause })
-      : new GraftError('DRIVER_DISCONNECTED', text, { cause });
-  }
-
-  #unfit(problem: string): GraftError {
-    return new GraftError('BUCKET_UNFIT', `PostgreSQL at ${this.address} ${problem}`);
-  }
-
-  #denied(creation: readonly string[]): GraftError {
-    const statements = [...creation, ...this.#settings.tables.grant(this.#role)];
-    return this.#unfit(`denies this role the pool's tables. Have an administrator run: ${statements.join('; ')};`);
+    const says = (problem: string): string => `PostgreSQL at ${this.address} ${problem}: ${causeText(cause)}`;
+    if (code === NO_PRIVILEGE)
+      return new GraftError('BUCKET_UNFIT', `${says('refuses this role')}. Grant that`, { cause });
+    // The classes of a refused login and of an unknown database.
+    return /^(?:28|3D)/.test(code)
+      ? new GraftError('DRIVER_FAILED', `${says('cannot be used')}. Check the URL, the login and the TLS settings`, {
+          cause,
+        })
+      : new GraftError('DRIVER_DISCONNECTED', says('is unavailable'), { cause });
   }
 }

@@ -2,12 +2,34 @@ import { GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
 import { checkValue } from '../../../base/options.js';
 
-/** A `postgres://` URL, the configuration of a `pg.Client`, or a `pg.Pool`, of which only the configuration is used. */
-export type PostgresSource = string | object;
+/** A URL, the configuration of a `pg.Client`, or a `pg.Pool`, of which only the configuration is used. */
+export type PostgresSource = string | URL | object;
 
 export const DEFAULT_SCHEMA = 'public';
 /** PostgreSQL would silently cut a longer name. */
 const MAX_NAME_BYTES = 63;
+
+/** Precedes any advice that may lead to other tables: during that deploy, old and new members would each elect a leader. */
+export const KEEP_PLACE =
+  "If this pool already runs, keep its place: the database that it really uses, and postgresSchema: 'public' " +
+  '(--postgres-schema public) unless it has another. Stop all members before you move it, or two will lead.';
+
+/** The options of `pg.Client` and `pg.Pool`, without `connection`, which would serve only once. */
+const PG_OPTIONS: readonly string[] = [
+  ...['connectionString', 'host', 'port', 'database', 'user', 'password', 'options', 'replication', 'stream'],
+  ...[
+    'ssl',
+    'sslnegotiation',
+    'enableChannelBinding',
+    'scramMaxIterations',
+    'keepAlive',
+    'keepAliveInitialDelayMillis',
+  ],
+  ...['connectionTimeoutMillis', 'query_timeout', 'statement_timeout', 'lock_timeout'],
+  ...['idle_in_transaction_session_timeout', 'application_name', 'fallback_application_name'],
+  ...['client_encoding', 'binary', 'types', 'pipeline', 'Promise', 'Client', 'onConnect', 'verify', 'log'],
+  ...['max', 'min', 'poolSize', 'maxUses', 'maxLifetimeSeconds', 'idleTimeoutMillis', 'allowExitOnIdle'],
+];
 
 /**
  * Returns the configuration of a `pg.Client`. No error shows the value, which has a password.
@@ -15,12 +37,16 @@ const MAX_NAME_BYTES = 63;
  * @throws GraftError `INVALID_OPTION`
  */
 export function parsePostgresSource(source: unknown, name = 'postgres'): object {
-  if (typeof source === 'string') return { connectionString: checkUrl(source, name) };
+  if (typeof source === 'string' || source instanceof URL) {
+    return { connectionString: checkUrl(String(source).trim(), name) };
+  }
   if (typeof source === 'object' && source !== null) {
-    // A pool hides its password from enumeration, so a copy of its options would lack it.
-    const config = 'totalCount' in source && 'options' in source ? Object(source.options) : source;
+    const isPool = 'totalCount' in source && 'options' in source;
+    const config = isPool ? Object(source.options) : source;
     // `pg` would take any other object, such as an ORM's client, for a configuration without a host, and use localhost.
     if (Object.getPrototypeOf(Object.getPrototypeOf(config) ?? Object.prototype) === null) {
+      // A pool leads where the service's own queries go, whatever an ORM has added to its options.
+      if (!isPool) checkKeys(config, name);
       if (config.connectionString) checkUrl(String(config.connectionString), `${name}.connectionString`);
       return config;
     }
@@ -28,13 +54,27 @@ export function parsePostgresSource(source: unknown, name = 'postgres'): object 
   throw new GraftError('INVALID_OPTION', `${name} must be a postgres:// URL, the options of a pg.Client, or a pg.Pool`);
 }
 
-/** `pg` reads almost any text as a URL, and errors would then show parts of the password as the port or the database. */
+/** `pg` ignores other keys: with `url` it would use its default database, and with `sslmode` no TLS. */
+function checkKeys(config: object, name: string): void {
+  const unknown = Object.entries(config).filter(([key, value]) => value !== undefined && !PG_OPTIONS.includes(key));
+  if (unknown.length === 0) return;
+  const text =
+    `pg has no option ${unknown.map(([key]) => `${name}.${key}`).join(' or ')}. ${KEEP_PLACE} ` +
+    `Use the names of pg, such as connectionString, user and ssl, and give a schema as postgresSchema, beside ${name}`;
+  throw new GraftError('INVALID_OPTION', text);
+}
+
+/**
+ * `pg` reads almost any text as a URL, and errors would then show parts of the password as the host, port or database. An
+ * `@` after the host may be the end of such a password, unless a parameter of `pg` comes before it.
+ */
 function checkUrl(url: string, name: string): string {
-  const [, rest] = /^postgres(?:ql)?:\/\/[^/?#]*(.*)$/.exec(url) ?? [];
-  if (rest !== undefined && !rest.includes('@')) return url;
+  const [, rest] = /^(?:[a-z][\w+.-]*:\/\/[^/?#]*|socket:|(?=\/[^/]))(.*)$/is.exec(url) ?? [];
+  const parameters = new RegExp(`[?&](?:${PG_OPTIONS.join('|')}|ssl\\w+|db|schema)=.*`, 's');
+  if (rest?.replace(parameters, '').includes('@') === false) return url;
   const advice =
     rest === undefined
-      ? 'give one line that begins with postgres://, without quotation marks'
+      ? 'give one that begins with postgres://, without quotation marks'
       : 'percent-encode any /, ? or # in its password, and any @ after its host';
   throw new GraftError('INVALID_OPTION', `${name} is ${url === '' ? 'empty' : 'not a valid URL'}: ${advice}`);
 }
@@ -43,17 +83,22 @@ function checkUrl(url: string, name: string): string {
  * @param config the result of {@link parsePostgresSource}.
  * @throws GraftError `INVALID_OPTION`
  */
-export function parsePostgresSchema(schema: string | undefined, config: object, name = 'postgresSchema'): string {
+export function parsePostgresSchema(
+  schema: string | undefined,
+  config: object,
+  name = 'postgresSchema',
+): string | undefined {
+  if (schema !== undefined) {
+    return checkValue(name, schema, {
+      accepts: (value) =>
+        typeof value === 'string' && /^\P{Cc}+$/u.test(value) && Buffer.byteLength(value) <= MAX_NAME_BYTES,
+      advice: `give the name of a schema, of 1 to ${MAX_NAME_BYTES} bytes`,
+    });
+  }
   // Prisma's parameter. Ignoring it would merge the pools of two environments, and following it would split a pool whose
   // members do not all have it.
   const inUrl = new URLSearchParams(/\?.*/.exec(Object(config).connectionString)?.[0]).get('schema') ?? DEFAULT_SCHEMA;
-  if (schema === undefined && inUrl !== DEFAULT_SCHEMA) {
-    const text = `the URL names the schema ${describe(inUrl)}, which pg ignores: give ${name}, the same in every member`;
-    throw new GraftError('INVALID_OPTION', text);
-  }
-  return checkValue(name, schema === undefined ? DEFAULT_SCHEMA : schema, {
-    accepts: (value) =>
-      typeof value === 'string' && /^\P{Cc}+$/u.test(value) && Buffer.byteLength(value) <= MAX_NAME_BYTES,
-    advice: `give the name of a schema, of 1 to ${MAX_NAME_BYTES} bytes`,
-  });
+  if (inUrl === DEFAULT_SCHEMA) return undefined;
+  const text = `the URL names the schema ${describe(inUrl)}, which pg ignores: give ${name}, the same in every member`;
+  throw new GraftError('INVALID_OPTION', text);
 }

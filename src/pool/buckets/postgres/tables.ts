@@ -7,6 +7,14 @@ export const FORMAT = 1;
 export const KEEP_MESSAGES_MS = 10_000;
 /** The most rows that one transaction deletes from a table, so that a backlog does not delay a renewal. */
 export const MAX_SWEPT = 2_000;
+/** Makes a commit wait for the disk. It need not wait for a standby, since a failover counts as a loss of writes anyway. */
+export const COMMIT_DURABLY =
+  "SELECT set_config('synchronous_commit', 'local', true) WHERE current_setting('synchronous_commit') = 'off'";
+/** The functions in these statements that a hardened server may deny. */
+const REVOCABLE_FUNCTIONS: readonly string[] = [
+  ...['pg_postmaster_start_time', 'pg_relation_filepath', 'clock_timestamp', 'set_config'],
+  ...['pg_current_snapshot', 'pg_snapshot_xmax', 'pg_current_xact_id'],
+];
 
 export interface OutgoingNotice {
   readonly ear: string;
@@ -39,14 +47,37 @@ export class Tables {
     this.#incarnation = `(extract(epoch FROM pg_postmaster_start_time()) * 1e6)::bigint || '/' || pg_relation_filepath(${this.#literal(this.#keys)})`;
   }
 
-  /** One row about the server and the tables. It runs on any version, and without any privilege on the tables. */
+  /** One row about the server, the role and the tables. It runs on any version, and without any privilege. */
   inspect(): string {
-    const [schema, keys, messages] = [this.#schema, this.#keys, this.#messages].map((name) => this.#literal(name));
+    const schema = `to_regnamespace(${this.#literal(this.#schema)})`;
     return `SELECT current_setting('server_version_num') AS version, current_setting('transaction_read_only') AS read_only,
-      to_regnamespace(${schema}) AS schema, obj_description(to_regclass(${keys}), 'pg_class') AS comment,
-      count(name) = count(*) AS has_tables, bool_and(has_table_privilege(name, privilege)) AS has_privileges
-      FROM unnest(ARRAY[to_regclass(${keys}), to_regclass(${messages})]) AS name,
-        unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS privilege`;
+      current_user AS role, current_schema() AS current_schema, ${schema} AS schema,
+      (SELECT string_agg(oid::regprocedure::text, ', ') FROM pg_proc WHERE proname = ANY ('{${REVOCABLE_FUNCTIONS}}')
+        AND pronamespace = 'pg_catalog'::regnamespace AND NOT has_function_privilege(oid, 'EXECUTE')) AS revoked,
+      max(obj_description(oid, 'pg_class')) FILTER (WHERE relname = 'graft_keys') AS comment,
+      bool_or(relname = 'graft_keys') AS has_keys, bool_or(relname = 'graft_messages') AS has_messages,
+      bool_and(has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(oid, privilege)) AS has_privileges,
+      bool_or(row_security_active(oid)) AS has_row_security
+      FROM pg_class, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS privilege
+      WHERE relnamespace = ${schema} AND relname IN ('graft_keys', 'graft_messages')`;
+  }
+
+  /** Returns the `pubname` of each publication that would include a new table of the schema. */
+  publications({ ofSchemas }: { readonly ofSchemas: boolean }): string {
+    const ofSchema = `oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE pnnspid = to_regnamespace(${this.#literal(this.#schema)}))`;
+    return `SELECT pubname FROM pg_publication WHERE puballtables OR ${ofSchemas && ofSchema}`;
+  }
+
+  /** Inserts, locks and deletes a row in each table. Each statement counts one row, unless a policy hides it. */
+  probe(): readonly string[] {
+    const [pool, key] = [this.#literal(this.#scope), this.#literal(`${this.#scope}.probe`)];
+    const own = `pool = ${pool} AND xid = pg_current_xact_id()`;
+    return [
+      `INSERT INTO ${this.#keys} (key, revision, value) VALUES (${key}, 0, '')`,
+      `DELETE FROM ${this.#keys} WHERE ctid = (SELECT ctid FROM ${this.#keys} WHERE key = ${key} FOR UPDATE)`,
+      `INSERT INTO ${this.#messages} (pool, position, payload) VALUES (${pool}, 0, '')`,
+      `DELETE FROM ${this.#messages} WHERE ctid = (SELECT ctid FROM ${this.#messages} WHERE ${own} FOR UPDATE)`,
+    ];
   }
 
   /** `IF NOT EXISTS` needs the privilege to create even if the object exists, so run only what is needed. */
@@ -64,6 +95,16 @@ export class Tables {
       `GRANT USAGE ON SCHEMA ${this.#schema} TO ${this.#identifier(role)}`,
       `GRANT SELECT, INSERT, UPDATE, DELETE ON ${this.#keys}, ${this.#messages} TO ${this.#identifier(role)}`,
     ];
+  }
+
+  /** @param revoked as {@link inspect} returns it. */
+  grantFunctions(role: string, revoked: string): string {
+    return `GRANT EXECUTE ON FUNCTION ${revoked} TO ${this.#identifier(role)}`;
+  }
+
+  createPolicies(role: string): readonly string[] {
+    const [name, to] = [`graft_${role}`, role].map((each) => this.#identifier(each));
+    return [this.#keys, this.#messages].map((table) => `CREATE POLICY ${name} ON ${table} TO ${to} USING (true)`);
   }
 
   /**
@@ -113,15 +154,33 @@ export class Tables {
     return `SELECT key FROM ${this.#keys} WHERE starts_with(key, ${this.#literal(prefix)}) ORDER BY length(key) LIMIT ${limit}`;
   }
 
-  /** Deletes the old messages and expired keys of all pools, and the ids of former incarnations. It waits for no lock. */
-  sweep(): readonly string[] {
-    const isFormerId = `key ~ '^[^.]+[.]bucket@' AND split_part(key, '@', 2) <> ${this.#incarnation}`;
-    return [
-      [this.#messages, `sent < now() - interval '${KEEP_MESSAGES_MS} ms'`],
-      [this.#keys, `expires < now() OR expires IS NULL AND ${isFormerId}`],
-    ].map(([table, condition]) => {
-      return `DELETE FROM ${table} WHERE ctid = ANY (ARRAY(SELECT ctid FROM ${table} WHERE ${condition} LIMIT ${MAX_SWEPT} FOR UPDATE SKIP LOCKED))`;
-    });
+  /**
+   * Deletes the old messages of all pools, unless this pool's oldest one shows that somebody has just done so. It waits for
+   * no lock.
+   */
+  sweepMessages(): string {
+    const keep = `interval '${KEEP_MESSAGES_MS} ms'`;
+    const oldest = `SELECT sent FROM ${this.#messages} WHERE pool = ${this.#literal(this.#scope)} ORDER BY xid LIMIT 1`;
+    // The upper bound is for a clock that was set back.
+    return `DELETE FROM ${this.#messages} WHERE coalesce((${oldest}) NOT BETWEEN now() - 2 * ${keep} AND now() + ${keep}, true)
+      AND ctid = ANY (ARRAY(SELECT ctid FROM ${this.#messages} WHERE sent < now() - ${keep} LIMIT ${MAX_SWEPT} FOR UPDATE SKIP LOCKED))`;
+  }
+
+  /**
+   * Deletes the expired sessions of all pools, and the ids of former incarnations. It waits for no lock. It skips from pool to
+   * pool in the index, and so reads no elections, which can be many. `/` is the character after `.`, and `A` that after `@`.
+   */
+  sweepKeys(): string {
+    const nextPool = (after: string): string =>
+      `(SELECT split_part(key, '.', 1) FROM ${this.#keys} WHERE key > ${after} ORDER BY key LIMIT 1)`;
+    return `WITH RECURSIVE pools (name) AS (
+        ${nextPool("''")} UNION ALL SELECT ${nextPool("name || '/'")} FROM pools WHERE name IS NOT NULL)
+      DELETE FROM ${this.#keys} WHERE ctid = ANY (ARRAY(
+        SELECT old.ctid FROM pools, (VALUES ('.sessions.', '.sessions/'), ('.bucket@', '.bucketA')) AS range (low, high),
+          LATERAL (SELECT ctid FROM ${this.#keys} WHERE key > name || low AND key < name || high
+            AND (expires < now() OR low = '.bucket@' AND key <> name || low || ${this.#incarnation})
+            FOR UPDATE SKIP LOCKED) AS old
+        LIMIT ${MAX_SWEPT}))`;
   }
 
   /**

@@ -1,5 +1,7 @@
+import { inspect } from 'node:util';
 import { expect, onTestFinished, vi } from 'vitest';
-import type { PoolOptions } from '../../../../src/pool/index.js';
+import { PASSWORD, type PostgresServer } from '../../../../scripts/harness/postgres-server.mjs';
+import { Pool, type PoolOptions } from '../../../../src/pool/index.js';
 import { Link } from '../../../verification/chaos/link.js';
 import { joinAndLead, type Member, watchLeases } from '../jetstream/members.js';
 
@@ -54,4 +56,21 @@ export async function proxyOf(server: { url: string; port: number }, target = ()
 export function closedAfterTest<T extends AsyncDisposable>(resource: T): T {
   onTestFinished(() => resource[Symbol.asyncDispose]());
   return resource;
+}
+
+export async function urlOfNewRole(server: PostgresServer, role: string): Promise<string> {
+  await server.sql(`CREATE ROLE "${role}" LOGIN PASSWORD '${PASSWORD}'`);
+  return server.url.replace('graft:', `${role}:`);
+}
+
+/** The error of `Pool.join`, which must come without the wait for `initTimeoutMs` unless a test sets that. */
+export async function refusalOf(postgres: PoolOptions['postgres'], options: Partial<PoolOptions> = {}) {
+  const joining = Pool.join({ name: 'orders', postgres, initTimeoutMs: Number.POSITIVE_INFINITY, ...options });
+  const error = await joining.then(
+    (pool) => pool.close().then(() => 'joined'),
+    (thrown) => thrown,
+  );
+  expect(inspect(error, { depth: null, showHidden: true })).not.toContain(PASSWORD);
+  expect(error.message).not.toMatch(/NATS|JetStream|bucket/i);
+  return `${error.code}: ${error.message}`;
 }

@@ -2,11 +2,15 @@ import { onTestFinished } from 'vitest';
 import { PostgresBucketDriver } from '../../../../src/pool/buckets/postgres/postgres-bucket-driver.js';
 
 /** Opens the driver's bucket for one test, with a promise for each request. */
-export async function openBucket(url: string, scope: string, { ear = 'ear', schema = 'public' } = {}) {
+export async function openBucket(
+  url: string,
+  scope: string,
+  { ear = 'ear', schema = 'public', stream = undefined } = {},
+) {
   const [heard, told, problems] = [[] as string[], [] as string[], [] as string[]];
   const pending = new Map();
   const text = (bytes) => bytes && Buffer.from(bytes).toString();
-  const settings = { config: { connectionString: url }, schema, promiseMs: 30_000, openTimeoutMs: 30_000 };
+  const settings = { config: { connectionString: url, stream }, schema, promiseMs: 30_000, openTimeoutMs: 30_000 };
   const bucket = await new PostgresBucketDriver(settings).openBucket({
     ...{ id: 'test', bucket: '', subject: '', scope, ear },
     answered: (request, reply) => pending.get(request)(reply),

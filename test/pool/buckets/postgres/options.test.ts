@@ -1,11 +1,15 @@
 // The options and flags of a pool on PostgreSQL that are refused without a server.
+import { readFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { inspect } from 'node:util';
 import pg from 'pg';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { parsePostgresSource } from '../../../../src/pool/buckets/postgres/postgres-options.js';
 import { Pool } from '../../../../src/pool/index.js';
 import { graftHere } from '../../../cli/graft-here.js';
 
 const URL = 'postgres://app:hunter2@127.0.0.1:1/orders';
+const LOGIN = { host: '127.0.0.1', port: 1, user: 'app', password: 'hunter2' };
 
 test.each([
   [{ postgres: undefined }, /^MISSING_DRIVER: postgres is undefined/],
@@ -13,10 +17,20 @@ test.each([
   [{ postgres: '' }, /^INVALID_OPTION: postgres is empty/],
   [{ postgres: null }, /must be a postgres:\/\/ URL/],
   [{ postgres: `"${URL}"` }, /without quotation marks/],
-  [{ postgres: `${URL}\n` }, /give one line/],
-  [{ postgres: `${URL}\r` }, /give one line/],
+  [{ postgres: { connectionString: ` ${URL}` } }, /begins with postgres:\/\//],
+  [{ postgres: '//app:hunter2@db/orders' }, /begins with postgres:\/\//],
   [{ postgres: 'host=db password=hunter2' }, /begins with postgres:\/\//],
   [{ postgres: 'postgres://app:12/hunter2@db/orders' }, /percent-encode/],
+  [{ postgres: 'postgres://app:12?hunter2=x@db/orders?user=app' }, /percent-encode/],
+  [{ postgres: 'postgres://app:12/a?b=hunter2@db/orders' }, /percent-encode/],
+  [{ postgres: 'postgres://app:a@hunter2/b@db/orders\n' }, /percent-encode/],
+  [{ postgres: 'socket://app:a/hunter2@/run/postgresql' }, /percent-encode/],
+  [{ postgres: { url: URL } }, /^INVALID_OPTION: pg has no option postgres\.url\. If this pool already runs.* Use /],
+  [{ postgres: { client: 'pg', connection: URL } }, /no option postgres\.client or postgres\.connection\./],
+  [{ postgres: { ...LOGIN, sslmode: 'require' } }, /no option postgres\.sslmode\./],
+  [{ postgres: { ...LOGIN, tls: {} } }, /no option postgres\.tls\./],
+  [{ postgres: { ...LOGIN, schema: 'staging' } }, /postgres\.schema\..* 'public'.* Stop all .* as postgresSchema/],
+  [{ postgres: { ...LOGIN, ssl: 'require' } }, /^INVALID_OPTION: .* ssl must be a boolean/],
   [
     { postgres: { connectionString: 'postgres://app:#hunter2@db/orders' } },
     /postgres\.connectionString .* percent-encode/,
@@ -39,6 +53,26 @@ test.each([
   const error = await Pool.join({ name: 'orders', ...options }).catch((thrown) => thrown);
   expect(`${error.code}: ${error.message}`).toMatch(message);
   expect(inspect(error, { depth: null })).not.toContain('hunter2');
+});
+
+test('every option that the installed pg reads is accepted', async () => {
+  const { resolve } = createRequire(import.meta.url);
+  const files = ['pg/lib/client.js', 'pg/lib/connection-parameters.js', 'pg-pool'];
+  const code = await Promise.all(files.map((file) => readFile(resolve(file), 'utf8')));
+  const reads = /(?<=\bval\(')\w+|(?<=\b(?:c|this\.options)\.)\w+|(?<=\bconfig\.)(?:connection|keepAlive)\w+/g;
+  const names = new Set(code.join().match(reads)).difference(new Set(['connection']));
+  expect(names.size).toBeGreaterThan(30);
+  const config = Object.fromEntries(names.values().map((name) => [name, URL]));
+  expect(parsePostgresSource(config)).toBe(config);
+});
+
+test('NODE_PG_FORCE_NATIVE is refused', async () => {
+  vi.stubEnv('NODE_PG_FORCE_NATIVE', '1');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await expect(Pool.join({ name: 'orders', postgres: URL })).rejects.toMatchObject({
+    code: 'INVALID_OPTION',
+    message: expect.stringContaining('NODE_PG_FORCE_NATIVE is set'),
+  });
 });
 
 test.each([

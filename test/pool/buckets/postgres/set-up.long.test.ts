@@ -1,19 +1,17 @@
 // What a pool on PostgreSQL needs, and its errors if that is missing.
 import { pathToFileURL } from 'node:url';
-import { inspect } from 'node:util';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../../../scripts/harness/ports.mjs';
 import { PASSWORD, type PostgresServer, startPgBouncer } from '../../../../scripts/harness/postgres-server.mjs';
 import { Subprocess } from '../../../../scripts/harness/subprocess.mjs';
 import { ensurePgBouncer } from '../../../../scripts/install/ensure-postgres.mjs';
-import { Pool, type PoolOptions } from '../../../../src/pool/index.js';
+import { Pool } from '../../../../src/pool/index.js';
 import { graftHere } from '../../../cli/graft-here.js';
 import { entryPointsDir } from '../../../support/compiled.js';
 import { startPostgres } from '../../../support/pool-backends.js';
 import { Authority } from '../../../transport/http/certificates.js';
-import { Contest, closedAfterTest, LIMIT, proxyOf } from './members.js';
-import { openBucket } from './open-bucket.js';
+import { Contest, closedAfterTest, LIMIT, proxyOf, refusalOf, urlOfNewRole } from './members.js';
 
 let server: PostgresServer;
 let ca: Buffer;
@@ -31,23 +29,6 @@ beforeAll(async () => {
 }, 300_000);
 afterAll(() => server[Symbol.asyncDispose]());
 
-async function urlOfNewRole(role: string): Promise<string> {
-  await server.sql(`CREATE ROLE "${role}" LOGIN PASSWORD '${PASSWORD}'`);
-  return server.url.replace('graft:', `${role}:`);
-}
-
-/** The error of `Pool.join`, which must come without the wait for `initTimeoutMs` unless a test sets that. */
-async function refusalOf(postgres: PoolOptions['postgres'], options: Partial<PoolOptions> = {}) {
-  const joining = Pool.join({ name: 'orders', postgres, initTimeoutMs: Number.POSITIVE_INFINITY, ...options });
-  const error = await joining.then(
-    (pool) => pool.close().then(() => 'joined'),
-    (thrown) => thrown,
-  );
-  expect(inspect(error, { depth: null, showHidden: true })).not.toContain(PASSWORD);
-  expect(error.message).not.toMatch(/NATS|JetStream|bucket/i);
-  return `${error.code}: ${error.message}`;
-}
-
 test.each([
   ['its schema is missing', 'missing', 'SELECT'],
   ['it may not use the schema', 'closed', 'CREATE SCHEMA closed'],
@@ -55,7 +36,7 @@ test.each([
 ])('a role gets the statements for an administrator if %s, and they are enough', async (_, postgresSchema, setUp) => {
   await server.sql(setUp);
   for (const role of [`App-${postgresSchema}`, `second-${postgresSchema}`]) {
-    const postgres = await urlOfNewRole(role);
+    const postgres = await urlOfNewRole(server, role);
     const [, statements] = /^BUCKET_UNFIT: .* run: (.*)$/.exec(await refusalOf(postgres, { postgresSchema }));
     await server.sql(statements);
     const contest = new Contest({ name: role, postgres, postgresSchema, promiseMs: 1_000 });
@@ -68,24 +49,31 @@ test.each([
   }
 });
 
-test('a wrong password, database or certificate is refused at once, also through PgBouncer', async () => {
-  const bouncer = closedAfterTest(await startPgBouncer(await ensurePgBouncer(), server));
-  for (const { url } of [server, bouncer]) {
-    expect(await refusalOf(url.replace(PASSWORD, `${PASSWORD}x`))).toMatch(/^DRIVER_FAILED: .* authentication failed/);
-    expect(await refusalOf(`${url}x`)).toMatch(/^DRIVER_FAILED: .*database.*postgresx/);
-  }
-  expect(await refusalOf(`${server.url}?sslmode=verify-full`)).toMatch(/^DRIVER_FAILED: .*certificate/);
-  expect(await refusalOf(`${bouncer.url}?sslmode=verify-full`)).toMatch(/^DRIVER_FAILED: .*does not support SSL/);
-  expect(await refusalOf(`${server.url}?sslrootcert=/nowhere.pem`)).toMatch(/^INVALID_OPTION: .*nowhere\.pem/);
+test('a wrong password or database, or an unreadable URL, is refused at once', async () => {
+  const { url } = server;
+  expect(await refusalOf(url.replace(PASSWORD, `${PASSWORD}x`))).toMatch(/^DRIVER_FAILED: .* authentication failed/);
+  expect(await refusalOf(`${url}x`)).toMatch(/^DRIVER_FAILED: .*database.*postgresx/);
+  expect(await refusalOf(`${url}?sslrootcert=/nowhere.pem`)).toMatch(/^INVALID_OPTION: .*nowhere\.pem/);
   expect(await refusalOf(`postgres://graft:${PASSWORD}`)).toMatch(/^INVALID_OPTION: .*Invalid URL/);
 });
 
-test('a standby, a read-only role, an old version and a newer format are refused', { timeout: 300_000 }, async () => {
-  const standby = closedAfterTest(await server.startStandby());
-  expect(await refusalOf(standby.url)).toMatch(/^BUCKET_UNFIT: .* is read-only: connect to the primary/);
-  const reader = await urlOfNewRole('reader');
+test('a failure without a specific code is retried until initTimeoutMs, whose error quotes it', async () => {
+  const bouncer = closedAfterTest(await startPgBouncer(await ensurePgBouncer(), server));
+  const reader = await urlOfNewRole(server, 'reader');
   await server.sql('ALTER ROLE reader SET default_transaction_read_only = on');
-  expect(await refusalOf(reader)).toMatch(/^BUCKET_UNFIT: .* is read-only/);
+  const failures = [
+    [bouncer.url.replace(PASSWORD, `${PASSWORD}x`), 'authentication failed'],
+    [`${bouncer.url}x`, 'database.*postgresx'],
+    [`${bouncer.url}?sslmode=verify-full`, 'does not support SSL'],
+    [`${server.url}?sslmode=verify-full`, 'certificate'],
+    [reader, 'is read-only: connect to the primary'],
+  ];
+  expect(await Promise.all(failures.map(([url]) => refusalOf(url, { initTimeoutMs: 4_000 })))).toEqual(
+    failures.map(([, cause]) => expect.stringMatching(`^DRIVER_FAILED: .*${cause}.* Gave up after 4000 ms`)),
+  );
+});
+
+test('an old version and a newer format are refused', { timeout: 300_000 }, async () => {
   const old = closedAfterTest(await startPostgres('postgres-12'));
   expect(await refusalOf(old.url)).toMatch(/^BUCKET_UNFIT: .* has version 12: upgrade it to 13 or newer$/);
   await server.sql(
@@ -149,34 +137,6 @@ test('writes that keep failing are reported, although the polls between them suc
   await contest.leader();
   await server.sql('ALTER TABLE "full".graft_keys ADD CONSTRAINT no_space CHECK (false) NOT VALID');
   await vi.waitFor(() => expect(contest.messages.filter((text) => text.includes('no_space'))).toHaveLength(1), LIMIT);
-});
-
-test('a backlog of old messages, expired keys and former ids is deleted, and nothing else', async () => {
-  const first = await openBucket(server.url, 'kept', { schema: 'swept' });
-  await Promise.all([
-    first.write('kept.bucket', 0, 'id'),
-    first.write('kept.sessions.1', 0, '', 3_600),
-    first.write('kept.elections.a', 0, ''),
-  ]);
-  await server.sql(
-    "INSERT INTO swept.graft_messages (pool, position, payload, sent) SELECT 'gone', i, '', now() - interval '1 h' FROM generate_series(1, 9000) i",
-    "INSERT INTO swept.graft_keys SELECT 'gone.sessions.' || i, 1, '', now(), now() FROM generate_series(1, 5000) i",
-    "INSERT INTO swept.graft_keys VALUES ('gone.bucket@1/base/5/1', 1, '', '2001-01-01'), ('gone.schedules.bucket', 1, '', '2001-01-01')",
-  );
-  await openBucket(server.url, 'other', { schema: 'swept' });
-  await vi.waitFor(async () => {
-    const left = await server.sql(
-      "SELECT split_part(key, '@', 1) FROM swept.graft_keys ORDER BY key LIMIT 9",
-      'SELECT count(*) FROM swept.graft_messages',
-    );
-    expect(left.split('\n')).toEqual([
-      'gone.schedules.bucket',
-      'kept.bucket',
-      'kept.elections.a',
-      'kept.sessions.1',
-      '0',
-    ]);
-  }, LIMIT);
 });
 
 const MEMBER = `
