@@ -1,4 +1,4 @@
-// Rolling upgrades from release 2.0 to the current code: real processes under load, on a real nats-server.
+// Rolling upgrades from release 2.0 to the current code: real processes under load, on real servers.
 //
 // One process at a time is stopped, and started again with the current code on the same stored data. Work has to
 // continue while it is down. Once it is back, every process leads in turn, so each mix of builds runs with an old
@@ -10,7 +10,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../scripts/harness/ports.mjs';
+import { startPgBouncer } from '../../scripts/harness/postgres-server.mjs';
+import { ensurePgBouncer } from '../../scripts/install/ensure-postgres.mjs';
 import { JetstreamCluster } from '../support/jetstream-cluster.js';
+import { startPostgres } from '../support/pool-backends.js';
 import { Deployment } from './rolling-upgrade/deployment.js';
 import { type Installation, installCurrentCode, installRelease } from './rolling-upgrade/installation.js';
 import { SHARDS, Upgrade } from './rolling-upgrade/upgrade.js';
@@ -57,6 +60,16 @@ async function upgradeReplicas(program: 'replica' | 'host', transport: object): 
   await upgrade.replace('c', 'SIGTERM');
   await expectNoLostWrites(deployment);
   await upgrade.end();
+}
+
+async function upgradeMembers(backend: object): Promise<void> {
+  await using deployment = await Deployment.create({ schedule: '* * * * * *', ...POOL, ...backend });
+  const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
+  await upgrade.begin(release, { m1: 'pool-member', m2: 'pool-member' });
+  await upgrade.replace('m1', 'SIGTERM');
+  await upgrade.replace('m2', 'SIGKILL');
+  await upgrade.end();
+  expectEveryRun(deployment);
 }
 
 describe('In a rolling upgrade from 2.0,', () => {
@@ -131,17 +144,16 @@ describe('A rolling upgrade from 2.0', () => {
 
   test('of two members on JetStream keeps one acting leader per election, with rising tokens', LIMIT, async () => {
     await using server = await JetstreamCluster.start(1);
-    await using deployment = await Deployment.create({
-      servers: server.urls,
-      isOnJetstream: true,
-      schedule: '* * * * * *',
-      ...POOL,
-    });
-    const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
-    await upgrade.begin(release, { m1: 'pool-member', m2: 'pool-member' });
-    await upgrade.replace('m1', 'SIGTERM');
-    await upgrade.replace('m2', 'SIGKILL');
-    await upgrade.end();
-    expectEveryRun(deployment);
+    await upgradeMembers({ servers: server.urls, isOnJetstream: true });
   });
+
+  test.each(['PostgreSQL', 'PgBouncer'])(
+    'of two members on %s keeps one acting leader per election, and loses no run',
+    LIMIT,
+    async (front) => {
+      await using server = await startPostgres();
+      await using bouncer = front === 'PgBouncer' ? await startPgBouncer(await ensurePgBouncer(), server) : undefined;
+      await upgradeMembers({ postgres: (bouncer ?? server).url, promiseMs: 1_500 });
+    },
+  );
 });

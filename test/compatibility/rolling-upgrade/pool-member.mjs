@@ -1,10 +1,11 @@
-// A member of a pool, with voters or on JetStream. It takes part in a named election and in a group of shards.
+// A member of a pool, with voters, on JetStream or on PostgreSQL. It takes part in a named election and in a group of shards.
 import { NatsRpcDriver } from 'graft-election/nats';
 import { Pool } from 'graft-election/pool';
 import { followOrders, report, reportError, serve, settings, work } from './service.mjs';
 
-const { id, servers, shards, promiseMs, isOnJetstream, schedule } = settings;
-const backend = isOnJetstream ? { jetstream: { servers }, promiseMs } : { rpc: new NatsRpcDriver({ servers }) };
+const { id, servers, shards, promiseMs, isOnJetstream, postgres, schedule } = settings;
+const bucket = isOnJetstream ? { jetstream: { servers } } : postgres && { postgres, initTimeoutMs: 30_000 };
+const backend = bucket ? { ...bucket, promiseMs } : { rpc: new NatsRpcDriver({ servers }) };
 const pool = await Pool.join({ name: 'orders', member: id, ...backend });
 pool.on('asyncError', reportError);
 serve(pool);
