@@ -25,7 +25,12 @@ export interface PgConfig {
   readonly password?: unknown;
   readonly stream?: unknown;
   readonly connectionTimeoutMillis?: number;
-  readonly onConnect?: (client: PgClient) => unknown;
+}
+
+export interface PgPool {
+  readonly options: { readonly onConnect?: unknown };
+  listenerCount(event: 'connect'): number;
+  query(text: string): Promise<PgResult>;
 }
 
 export interface Pg {

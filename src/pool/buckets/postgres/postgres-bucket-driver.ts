@@ -3,7 +3,7 @@ import { bindContext } from '../../../runtime/async-context.js';
 import { systemClock } from '../../../runtime/clock.js';
 import { Attempt, within } from '../../../runtime/timeouts.js';
 import type { BucketContext, BucketServers, ObservableBucketDriver, ObservedBucket } from '../bucket-driver.js';
-import { importPg } from './import-pg.js';
+import { importPg, type PgPool } from './import-pg.js';
 import { fromBase64, PostgresBucket, type PostgresBucketSettings } from './postgres-bucket.js';
 import { DEFAULT_SCHEMA } from './postgres-options.js';
 import { POSTGRES_WORDS } from './postgres-words.js';
@@ -32,6 +32,7 @@ export interface PostgresDriverSettings {
   readonly config: object;
   /** The result of `parsePostgresSchema`. */
   readonly schema: string | undefined;
+  readonly hookedPool?: PgPool | undefined;
   readonly promiseMs: number;
   readonly openTimeoutMs: number;
 }
@@ -81,17 +82,25 @@ export class PostgresBucketDriver implements ObservableBucketDriver {
     role: Pick<PostgresBucketSettings, 'pollMs' | 'createsTables'>,
     signal: AbortSignal | undefined,
   ): Promise<{ readonly bucket: PostgresBucket; readonly tables: Tables }> {
-    const { config, schema, promiseMs, openTimeoutMs } = this.#settings;
+    const { config, schema, hookedPool, promiseMs, openTimeoutMs } = this.#settings;
     const pg = await importPg();
     signal?.throwIfAborted();
     const tables = new Tables(pg, { schema: schema ?? DEFAULT_SCHEMA, scope: context.scope });
     const timeoutMs = Math.max(MIN_TIMEOUT_MS, Math.ceil(promiseMs / 3));
     const checksSearchPath = schema === undefined;
-    const bucket = new PostgresBucket(context, { ...role, pg, config, tables, timeoutMs, checksSearchPath });
+    const bucket = new PostgresBucket(context, {
+      ...role,
+      pg,
+      config,
+      tables,
+      timeoutMs,
+      checksSearchPath,
+      hookedPool,
+    });
     const expired = (): GraftError => {
       const { message = `PostgreSQL at ${bucket.address} does not respond`, cause } = bucket.failure ?? {};
       const text = `${message}. Gave up after ${openTimeoutMs} ms: check the server, its address, the login and the TLS settings`;
-      return new GraftError('DRIVER_FAILED', text, { cause });
+      return new GraftError('DRIVER_FAILED', role.createsTables ? `${text}, or raise initTimeoutMs` : text, { cause });
     };
     const attempt = new Attempt({ limitMs: openTimeoutMs, expired, signal });
     try {

@@ -128,9 +128,9 @@ export class PostgresBucket implements OpenBucket {
     if (performance.now() < this.#sweepMs + (this.#queued.isEmpty ? 0 : KEEP_MESSAGES_MS)) return;
     const messages = await this.#trySweep(this.#tables.sweepMessages());
     const keys = messages > 0 ? await this.#trySweep(this.#tables.sweepKeys()) : 0;
-    // The jitter keeps members that have started together from sweeping together.
-    const waitMs = Math.max(messages, keys) === MAX_SWEPT ? 0 : KEEP_MESSAGES_MS * (0.5 + Math.random());
-    this.#sweepMs = performance.now() + waitMs;
+    // A backlog stays due. The jitter keeps members that have started together from sweeping together.
+    if (Math.max(messages, keys) < MAX_SWEPT)
+      this.#sweepMs = performance.now() + KEEP_MESSAGES_MS * (0.5 + Math.random());
   }
 
   /** Returns the number of deleted rows. A renewal can wait for it as long as for a poll, and does not share its failure. */

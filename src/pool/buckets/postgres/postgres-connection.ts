@@ -2,7 +2,8 @@ import { Socket } from 'node:net';
 import { causeText, GraftError } from '../../../base/errors.js';
 import { Attempt } from '../../../runtime/timeouts.js';
 import { NameResolver } from '../../../transport/name-resolver.js';
-import type { Pg, PgClient, PgConfig, PgResult } from './import-pg.js';
+import type { Pg, PgClient, PgConfig, PgPool, PgResult } from './import-pg.js';
+import { checkSearchPath } from './postgres-options.js';
 import { NO_PRIVILEGE, type Setup, setUp } from './postgres-setup.js';
 
 const FIRST_CONNECT_TIMEOUT_MS = 3_000;
@@ -12,10 +13,13 @@ const TIMED_OUT: readonly unknown[] = ['57014', '55P03'];
 /** The service may have replaced the global type parsers of `pg`. */
 const AS_TEXT = { getTypeParser: () => String };
 
-export interface ConnectionSettings extends Pick<Setup, 'tables' | 'createsTables' | 'checksSearchPath'> {
+export interface ConnectionSettings extends Pick<Setup, 'tables' | 'createsTables'> {
   readonly pg: Pg;
   /** It is read for each connection, since a service may replace the password in it. */
   readonly config: PgConfig;
+  readonly checksSearchPath: boolean;
+  /** The result of `poolWithHooks`. */
+  readonly hookedPool: PgPool | undefined;
   /** How long the server may take to respond, after which the connection is replaced. */
   readonly timeoutMs: number;
   /** Ends the operation in progress. */
@@ -84,7 +88,7 @@ export class PostgresConnection {
   async #connect(): Promise<PgClient> {
     const { pg, config } = this.#settings;
     const { Client, password, stream = () => this.#createSocket(), connectionTimeoutMillis: givenMs = 0 } = config;
-    const Chosen = Client !== undefined && Client.prototype instanceof pg.Client ? Client : pg.Client;
+    const Chosen = Client && Client.prototype instanceof pg.Client ? Client : pg.Client;
     // A pool hides its password from enumeration.
     const client = new Chosen({ ...config, password, stream });
     this.#client = client;
@@ -92,8 +96,7 @@ export class PostgresConnection {
     client.on('error', () => client === this.#client && this.#disconnect());
     const limitMs = givenMs > 0 ? Number(givenMs) : this.#connectTimeoutMs;
     this.#connectTimeoutMs = FIRST_CONNECT_TIMEOUT_MS;
-    const connected = client.connect().then(() => config.onConnect?.(client));
-    await this.#inTime(connected, limitMs, () => {
+    await this.#inTime(client.connect(), limitMs, () => {
       this.#connectTimeoutMs = Math.min(2 * limitMs, MAX_CONNECT_TIMEOUT_MS);
       return new Error(`connecting and logging in took over ${limitMs} ms`);
     });
@@ -111,13 +114,21 @@ export class PostgresConnection {
   }
 
   async #check(client: PgClient): Promise<void> {
-    const { tables, createsTables } = this.#settings;
+    const { tables, createsTables, checksSearchPath } = this.#settings;
     // Only at the join: a change of the role's search path must not stop a running pool.
-    const checksSearchPath = this.#settings.checksSearchPath && this.#checked === undefined;
+    const checkSchema = checksSearchPath && this.#checked === undefined ? this.#checkSchema : undefined;
     const query = (statements: readonly string[]) => this.#query(client, [statements]);
-    await setUp({ tables, address: this.address, query, createsTables, checksSearchPath });
+    await setUp({ tables, address: this.address, query, createsTables, checkSchema });
     this.#checked = client;
   }
+
+  readonly #checkSchema = async (current: string | null | undefined): Promise<void> => {
+    checkSearchPath(current);
+    const response = this.#settings.hookedPool?.query('SELECT current_schema()');
+    if (response === undefined) return;
+    const expired = () => new Error('the pg.Pool does not respond to a query for its search path: give postgresSchema');
+    checkSearchPath((await this.#inTime(response, this.#settings.timeoutMs, expired)).rows[0]?.['current_schema']);
+  };
 
   /** Sends one simple query, which the server runs to its end without another message from this client. */
   async #query(client: PgClient, transactions: readonly (readonly string[])[]): Promise<readonly PgResult[]> {

@@ -1,6 +1,7 @@
 import { GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
 import { checkValue } from '../../../base/options.js';
+import type { PgPool } from './import-pg.js';
 
 /** A URL, the configuration of a `pg.Client`, or a `pg.Pool`, of which only the configuration is used. */
 export type PostgresSource = string | URL | object;
@@ -10,7 +11,7 @@ export const DEFAULT_SCHEMA = 'public';
 const MAX_NAME_BYTES = 63;
 
 /** Precedes any advice that may lead to other tables: during that deploy, old and new members would each elect a leader. */
-export const KEEP_PLACE =
+const KEEP_PLACE =
   "If this pool already runs, keep its place: the database that it really uses, and postgresSchema: 'public' " +
   '(--postgres-schema public) unless it has another. Stop all members before you move it, or two will lead.';
 
@@ -41,17 +42,25 @@ export function parsePostgresSource(source: unknown, name = 'postgres'): object 
     return { connectionString: checkUrl(String(source).trim(), name) };
   }
   if (typeof source === 'object' && source !== null) {
-    const isPool = 'totalCount' in source && 'options' in source;
-    const config = isPool ? Object(source.options) : source;
+    const config = isPool(source) ? Object(source.options) : source;
     // `pg` would take any other object, such as an ORM's client, for a configuration without a host, and use localhost.
     if (Object.getPrototypeOf(Object.getPrototypeOf(config) ?? Object.prototype) === null) {
       // A pool leads where the service's own queries go, whatever an ORM has added to its options.
-      if (!isPool) checkKeys(config, name);
+      if (!isPool(source)) checkKeys(config, name);
       if (config.connectionString) checkUrl(String(config.connectionString), `${name}.connectionString`);
       return config;
     }
   }
   throw new GraftError('INVALID_OPTION', `${name} must be a postgres:// URL, the options of a pg.Client, or a pg.Pool`);
+}
+
+function isPool(source: unknown): source is PgPool {
+  return 'totalCount' in Object(source) && 'options' in Object(source);
+}
+
+/** Returns `source` if it is a `pg.Pool` with hooks, which may set a search path that the member's own connection lacks. */
+export function poolWithHooks(source: unknown): PgPool | undefined {
+  return isPool(source) && (source.options.onConnect || source.listenerCount('connect') > 0) ? source : undefined;
 }
 
 /** `pg` ignores other keys: with `url` it would use its default database, and with `sslmode` no TLS. */
@@ -100,5 +109,18 @@ export function parsePostgresSchema(
   const inUrl = new URLSearchParams(/\?.*/.exec(Object(config).connectionString)?.[0]).get('schema') ?? DEFAULT_SCHEMA;
   if (inUrl === DEFAULT_SCHEMA) return undefined;
   const text = `the URL names the schema ${describe(inUrl)}, which pg ignores: give ${name}, the same in every member`;
+  throw new GraftError('INVALID_OPTION', text);
+}
+
+/**
+ * For a pool without `postgresSchema`.
+ * @param current the value of `current_schema()`.
+ * @throws GraftError `INVALID_OPTION`
+ */
+export function checkSearchPath(current: string | null | undefined): void {
+  if ((current ?? DEFAULT_SCHEMA) === DEFAULT_SCHEMA) return;
+  const text =
+    `the search path selects the schema ${describe(current)}, but a pool does not follow it, and would share public ` +
+    `with other environments. ${KEEP_PLACE} For a new pool, give postgresSchema, the same in every member`;
   throw new GraftError('INVALID_OPTION', text);
 }

@@ -1,7 +1,6 @@
 import { GraftError } from '../../../base/errors.js';
 import { describe } from '../../../base/names.js';
 import type { PgResult } from './import-pg.js';
-import { DEFAULT_SCHEMA, KEEP_PLACE } from './postgres-options.js';
 import { FORMAT, type Tables } from './tables.js';
 
 /** The first version with `xid8`. */
@@ -18,12 +17,13 @@ export interface Setup {
   readonly query: (statements: readonly string[]) => Promise<readonly PgResult[]>;
   /** False for an operator's command, which must leave no tables in a database that it was given by mistake. */
   readonly createsTables: boolean;
-  readonly checksSearchPath: boolean;
+  /** Called with the first schema of the search path, before any table is created. */
+  readonly checkSchema: ((current: string | null | undefined) => Promise<void>) | undefined;
 }
 
 /**
  * Checks that a pool can run on a new connection, and creates the tables if they are missing.
- * @throws GraftError `BUCKET_UNFIT` or `INVALID_OPTION` with the cure, and `DRIVER_DISCONNECTED` for a read-only server.
+ * @throws GraftError `BUCKET_UNFIT` with the cure, and `DRIVER_DISCONNECTED` for a read-only server.
  */
 export async function setUp(setup: Setup): Promise<void> {
   const { tables, query } = setup;
@@ -39,12 +39,7 @@ export async function setUp(setup: Setup): Promise<void> {
     const text = `PostgreSQL at ${setup.address} is read-only: connect to the primary, with a role that may write`;
     throw new GraftError('DRIVER_DISCONNECTED', text);
   }
-  if (setup.checksSearchPath && (current_schema ?? DEFAULT_SCHEMA) !== DEFAULT_SCHEMA) {
-    const text =
-      `the search path selects the schema ${describe(current_schema)}, but a pool does not follow it, and would share ` +
-      `public with other environments. ${KEEP_PLACE} For a new pool, give postgresSchema, the same in every member`;
-    throw new GraftError('INVALID_OPTION', text);
-  }
+  await setup.checkSchema?.(current_schema);
   const format = Number(/^graft-election format (\d+)$/.exec(comment ?? '')?.[1]);
   if (format > FORMAT) throw unfit(setup, `has graft_keys in format ${format}: upgrade graft-election`);
   if (revoked)
@@ -62,7 +57,7 @@ export async function setUp(setup: Setup): Promise<void> {
       throw isDenial(error) ? denied(setup, [...creation, ...tables.grant(role)]) : error;
     });
     // An event trigger may have changed the new tables.
-    return await setUp({ ...setup, createsTables: false });
+    return await setUp({ ...setup, createsTables: false, checkSchema: undefined });
   }
   if (has_privileges !== 't') throw denied(setup, tables.grant(role));
   if (has_row_security === 't' && !(await passesPolicies(setup))) {

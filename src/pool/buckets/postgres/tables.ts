@@ -12,8 +12,8 @@ export const COMMIT_DURABLY =
   "SELECT set_config('synchronous_commit', 'local', true) WHERE current_setting('synchronous_commit') = 'off'";
 /** The functions in these statements that a hardened server may deny. */
 const REVOCABLE_FUNCTIONS: readonly string[] = [
-  ...['pg_postmaster_start_time', 'pg_relation_filepath', 'clock_timestamp', 'set_config'],
-  ...['pg_current_snapshot', 'pg_snapshot_xmax', 'pg_current_xact_id'],
+  ...['pg_postmaster_start_time()', 'pg_relation_filepath(regclass)', 'set_config(text,text,boolean)'],
+  ...['pg_current_snapshot()', 'pg_current_xact_id()', 'clock_timestamp()'],
 ];
 
 export interface OutgoingNotice {
@@ -47,13 +47,13 @@ export class Tables {
     this.#incarnation = `(extract(epoch FROM pg_postmaster_start_time()) * 1e6)::bigint || '/' || pg_relation_filepath(${this.#literal(this.#keys)})`;
   }
 
-  /** One row about the server, the role and the tables. It runs on any version, and without any privilege. */
+  /** One row about the server, the role and the tables. It runs on any version, and needs no grant. */
   inspect(): string {
     const schema = `to_regnamespace(${this.#literal(this.#schema)})`;
     return `SELECT current_setting('server_version_num') AS version, current_setting('transaction_read_only') AS read_only,
       current_user AS role, current_schema() AS current_schema, ${schema} AS schema,
-      (SELECT string_agg(oid::regprocedure::text, ', ') FROM pg_proc WHERE proname = ANY ('{${REVOCABLE_FUNCTIONS}}')
-        AND pronamespace = 'pg_catalog'::regnamespace AND NOT has_function_privilege(oid, 'EXECUTE')) AS revoked,
+      (SELECT string_agg(name, ', ') FROM unnest(ARRAY[${REVOCABLE_FUNCTIONS.map(this.#literal)}]) AS name
+        WHERE NOT has_function_privilege(to_regprocedure(name), 'EXECUTE')) AS revoked,
       max(obj_description(oid, 'pg_class')) FILTER (WHERE relname = 'graft_keys') AS comment,
       bool_or(relname = 'graft_keys') AS has_keys, bool_or(relname = 'graft_messages') AS has_messages,
       bool_and(has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(oid, privilege)) AS has_privileges,
@@ -104,7 +104,10 @@ export class Tables {
 
   createPolicies(role: string): readonly string[] {
     const [name, to] = [`graft_${role}`, role].map((each) => this.#identifier(each));
-    return [this.#keys, this.#messages].map((table) => `CREATE POLICY ${name} ON ${table} TO ${to} USING (true)`);
+    return [this.#keys, this.#messages].flatMap((table) => [
+      `DROP POLICY IF EXISTS ${name} ON ${table}`,
+      `CREATE POLICY ${name} ON ${table} TO ${to} USING (true)`,
+    ]);
   }
 
   /**

@@ -85,6 +85,8 @@ describe.each(['postgres', 'postgres-18'])('%s', (tool) => {
       ...policies.map((policy, at) => `CREATE POLICY p${at} ON ${name}.${table} ${policy}`),
     );
     await expectCure(postgres, name, /row-level security/);
+    await server.sql(`DROP POLICY graft_${name} ON ${name}.${table}`);
+    await expectCure(postgres, name, /row-level security/);
     expect(await server.sql(`SELECT count(*) FROM ${name}.graft_keys WHERE key LIKE '%probe'`)).toBe('0');
   });
 
@@ -101,6 +103,12 @@ describe.each(['postgres', 'postgres-18'])('%s', (tool) => {
     await server.sql(`GRANT EXECUTE ON FUNCTION ${signature} TO PUBLIC`);
   });
 
+  test('a role that may not read pg_proc joins', async () => {
+    const postgres = await grantedRole('hardened');
+    await server.sql('REVOKE SELECT ON pg_proc FROM PUBLIC');
+    await expectLeader(postgres, 'hardened');
+  });
+
   test("the advised grants name the role, and not a pooler's login", async () => {
     await urlOfNewRole(server, 'app');
     const names = { login: 'app.project', role: 'app' };
@@ -108,14 +116,18 @@ describe.each(['postgres', 'postgres-18'])('%s', (tool) => {
     await expectCure(bouncer.url, 'pooled', /TO "app";$/);
   });
 
-  test('logins that select a role in the URL share the tables that the first of them has created', async () => {
+  test('logins that select a role share the tables that the first of them has created', async () => {
     await server.sql('CREATE ROLE owner; CREATE SCHEMA rotated AUTHORIZATION owner');
     for (const login of ['monday', 'tuesday']) {
       const url = await urlOfNewRole(server, login);
       await server.sql(`GRANT owner TO ${login}`);
-      await expectLeader(`${url}?options=-c role=owner`, 'rotated');
+      await expectLeader(`${url}?options=-c%20role=owner`, 'rotated');
       await server.sql(`DROP ROLE ${login}`);
     }
+    await urlOfNewRole(server, 'friday');
+    await server.sql('GRANT owner TO friday; ALTER ROLE friday NOINHERIT; ALTER ROLE friday SET role = owner');
+    const bouncer = closedAfterTest(await startPgBouncer(await ensurePgBouncer(), server, { role: 'friday' }));
+    await expectLeader(bouncer.url, 'rotated');
   });
 });
 

@@ -52,9 +52,11 @@ test("a URL object works, and so does a pg.Pool with an ORM's options or its own
       super({ ...config, password: PASSWORD });
     }
   }
-  const pools = [{ password: PASSWORD, type: 'postgres' }, { Client: WithToken }].map(
-    (options) => new pg.Pool({ ...login(), ...options }),
-  );
+  const pools = [
+    { password: PASSWORD, type: 'postgres' },
+    { Client: WithToken },
+    { password: PASSWORD, Client: null },
+  ].map((options) => new pg.Pool({ ...login(), ...options }));
   for (const postgres of [new URL(server.url), ...pools]) {
     await expect((await joinWith(postgres)).close()).resolves.toBeUndefined();
   }
@@ -64,7 +66,12 @@ test('a search path with another schema is refused, wherever it is set, and no t
   const role = await urlOfNewRole(server, 'stager');
   await server.sql('ALTER ROLE stager SET search_path = staging', 'GRANT ALL ON SCHEMA staging TO stager');
   const onConnect = (client) => client.query('SET search_path = staging');
-  for (const postgres of [withPath('staging,public'), role, new pg.Pool({ connectionString: server.url, onConnect })]) {
+  const pools = [
+    new pg.Pool({ connectionString: server.url, onConnect }),
+    new pg.Pool({ connectionString: server.url }).on('connect', onConnect),
+  ];
+  onTestFinished(() => Promise.all(pools.map((each) => each.end())));
+  for (const postgres of [withPath('staging,public'), role, ...pools]) {
     expect(await refusalOf(postgres)).toMatch(ADVICE);
   }
   for (const [command, ...rest] of [['status'], ['run', '--election', 'e', '--', 'true']]) {

@@ -1,4 +1,5 @@
 // Members delete old messages, expired sessions and former ids.
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { PostgresServer } from '../../../../scripts/harness/postgres-server.mjs';
@@ -45,6 +46,20 @@ test('a backlog of old messages, expired keys and former ids of all pools is del
     ]);
   }, LIMIT);
 });
+
+test('a member that always has requests queued deletes a backlog at once', async () => {
+  const bucket = await openBucket(server.url, 'busy', { schema: 'busy' });
+  await server.sql(messagesOf('busy', 'busy', '1 h', 40_000));
+  let isBusy = true;
+  onTestFinished(() => {
+    isBusy = false;
+  });
+  void (async () => {
+    for (; isBusy; await nextTurn()) void bucket.read('busy.key');
+  })();
+  const left = () => server.sql('SELECT count(*) FROM busy.graft_messages');
+  await vi.waitFor(async () => expect(await left()).toBe('0'), { timeout: 90_000, interval: 500 });
+}, 120_000);
 
 test('a sweep reads no elections, and next to nothing if another member has just swept', async () => {
   await (await new Contest({ postgres: server.url, postgresSchema: 'large' }).join()).pool.close();
