@@ -189,14 +189,15 @@ export class Supervisor {
     while (!signal.aborted && run.isLeader()) {
       const begunMs = performance.now();
       // The schedule itself reports failing runs.
-      const { ending, wasStopped } = await this.#runOnce({ ...run, setFailing: () => undefined }, env, stopWithinMs);
+      const leadership = { ...run, setFailing: () => undefined };
+      const { ending, wasStopped, wasSignalled } = await this.#runOnce(leadership, env, stopWithinMs);
       if (ending.how === 'late') {
         await pause(LATE_MS, signal);
         continue;
       }
       log.note({ what: 'ended', how: endingText(ending), ranMs: performance.now() - begunMs });
       // Many programs exit with 0 on SIGTERM, which must not turn a hung or interrupted run into a success.
-      if (wasStopped) break;
+      if (wasStopped || wasSignalled) break;
       if (isFailure(ending)) throw new Error(`the program has ended with ${endingText(ending)}`);
       return;
     }
@@ -221,7 +222,7 @@ export class Supervisor {
     { term, signal, isLeader, setFailing }: Leadership,
     runEnv: Readonly<Record<string, string>> = {},
     stopWithinMs = (): number => this.#options.graceMs,
-  ): Promise<{ ending: ProgramEnd; wasStopped: boolean }> {
+  ): Promise<{ ending: ProgramEnd; wasStopped: boolean; wasSignalled: boolean }> {
     const { guard, election, command, args, graceMs, log } = this.#options;
     const leaseEnd = () => leaseEndFrom(this.#wallTime, election.leaseLeftMs);
     let wasStopped = false;
@@ -262,7 +263,7 @@ export class Supervisor {
     };
     signal.addEventListener('abort', onAbort, { once: true });
     try {
-      return { ending: await program.ended, wasStopped };
+      return { ending: await program.ended, wasStopped, wasSignalled: program.wasSignalled };
     } finally {
       feed.stop();
       signal.removeEventListener('abort', onAbort);

@@ -43,3 +43,18 @@ test.concurrent.each([
   await second.says(/attempt=\d/);
   expect(second.stdout).toMatch(new RegExp(`^attempt=${attempt}`));
 });
+
+test.concurrent.each([
+  ['systemd', 'parents first', (pids) => pids],
+  ['pm2', 'children first', (pids) => pids.toReversed()],
+])('a scheduled program that exits with 0 is repeated if %s signals every process, %s', async (pool, _how, order) => {
+  await using first = await start(pool, 'trap "exit 0" TERM; echo ready $$.; sleep 600 & wait');
+  await first.says(/ready \d+\./);
+  const program = Number(/ready (\d+)/.exec(first.stdout)?.[1]);
+  for (const pid of order([first.pid, await first.guard(), program])) process.kill(pid, 'SIGTERM');
+  expect(await first.end()).toBe(0);
+  expect(first.stderr).not.toMatch(/WORK_FAILED/);
+  await using second = await start(pool, 'echo attempt=$GRAFT_ATTEMPT');
+  await second.says(/attempt=\d/);
+  expect(second.stdout).toMatch(/^attempt=2/);
+});

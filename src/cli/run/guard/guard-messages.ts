@@ -42,6 +42,8 @@ export type RunEvent =
    * longer find all of `sessions` by itself, since their parents may exit now.
    */
   | { readonly kind: 'terminated'; readonly sessions: readonly ProcessSession[] }
+  /** The guard has received a signal, so whoever sent it may have sent one to the program too. */
+  | { readonly kind: 'signalled' }
   /** The program was killed, because it took too long to end or because the lease was about to end. */
   | { readonly kind: 'killed' }
   /** Some processes are still there after SIGKILL, and the run ends without them. */

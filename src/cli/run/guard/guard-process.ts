@@ -128,6 +128,8 @@ interface ProgramEvents {
 export class GuardedProgram {
   /** Resolves with the end of the program. Rejects when the guard is lost; the program has been killed then. */
   readonly ended: Promise<ProgramEnd>;
+  /** Whether somebody else may have asked the program to end. */
+  wasSignalled = false;
   readonly #guard: GuardProcess;
   readonly #watchdog: Watchdog;
   readonly #events: ProgramEvents;
@@ -192,6 +194,7 @@ export class GuardedProgram {
       this.#tree = new ProcessTree(this.#guard.table, event.sessions);
       this.#events.terminated();
     }
+    if (event.kind === 'signalled') this.wasSignalled = true;
     if (event.kind === 'survived') this.#events.survived(event.pids);
     if (event.kind === 'killed') this.#noteKilled();
     if (event.kind === 'ended') {

@@ -159,6 +159,10 @@ class Guard {
     for (const run of this.#runs.values()) run.terminate(Number.POSITIVE_INFINITY);
   }
 
+  reportSignal(): void {
+    for (const run of this.#runs.keys()) this.#send({ kind: 'run', run, event: { kind: 'signalled' } });
+  }
+
   #endIfIdle(): void {
     if (this.#isOrphan && this.#runs.size === 0) process.exit(0);
   }
@@ -188,7 +192,7 @@ const guard = new Guard((message) => {
 });
 process.on('message', (message: ToGuard) => guard.receive(message));
 process.on('disconnect', () => guard.orphan());
-// Ignore signals. systemd and terminals send them to every process of a service, and the supervisor decides what
-// follows.
-for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => undefined);
+// systemd and pm2 send signals to every process of a service. The supervisor decides what follows, but cannot tell from
+// its own signal whether the program got one.
+for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => guard.reportSignal());
 process.send?.({ kind: 'ready' });
