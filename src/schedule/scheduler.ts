@@ -38,6 +38,7 @@ import { RunRequests } from './run-requests.js';
 import { ScheduleLog, type ScheduleLogOptions, scheduleTime } from './schedule-log.js';
 import { SteadyDate } from './steady-date.js';
 import { StoredRecord } from './stored-record.js';
+import { onUncaughtError } from './uncaught-errors.js';
 
 const STORE_BACKOFF = { firstMs: 50, maxMs: 2_000, resetAfterMs: Number.POSITIVE_INFINITY } as const;
 /** After the store has failed for this long, the leader steps down, since another instance may reach it. */
@@ -247,12 +248,17 @@ export class Scheduler {
   /** Records requests and watches for overdue runs until the job has ended. Never rejects. */
   async #runJob(run: RunStatus): Promise<AttemptEnd> {
     const { signal, lost, term, isLeader } = this.#leadership;
-    const { timers, policy } = this.#schedule;
+    const { clock, timers, policy } = this.#schedule;
     const [ended, drained] = [new ChildSignal(signal), new ChildSignal(lost)];
     const tickMs = Math.min(RECHECK_MS, activityIntervalMs(policy));
     const active = (record: ScheduleRecord) => withActivity(record, policy, this.#date.nowMs());
     this.#showHealth();
     this.#log.starts(run, term);
+    let hasCrashed = false;
+    const noteCrash = (): void => {
+      hasCrashed = true;
+    };
+    const stopListening = clock.isSimulated ? undefined : onUncaughtError(noteCrash);
     const options = { ...this.#schedule, clock: timers, timeoutMs: policy.timeoutMs };
     const attempt = attemptJob(run, this.#leadership, options);
     void attempt.then(() => {
@@ -267,7 +273,9 @@ export class Scheduler {
       this.#showHealth();
       await this.#note(active);
     }
-    if (signal.aborted && isLeader()) await this.#note(withHandover);
+    stopListening?.();
+    // A crash handler may call close(). Without a backoff, a bad job would then end one instance after the other.
+    if (signal.aborted && isLeader() && !hasCrashed) await this.#note(withHandover);
     while (!drained.signal.aborted && isLeader()) {
       await this.#note(active);
       await this.#sleep(tickMs, drained.signal);
