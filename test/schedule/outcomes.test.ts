@@ -103,6 +103,20 @@ describe('repeated interruptions', () => {
     expect([scheduleFinding(third.status), stage.store.record.crashes]).toEqual([undefined, undefined]);
   });
 
+  test('by outages are not blamed on the job', async () => {
+    const { stage, first } = await running({ job: untilSignal });
+    for (const second of [2, 3]) {
+      first.loseLease();
+      await stage.until(START + second - 0.5);
+      first.elect();
+      await stage.until(START + second);
+    }
+    expect(first.status.error).toBe(
+      '2 attempts in a row were interrupted by a crash or a lost lease: the logs of their leaders show the cause',
+    );
+    expect(first.warnings.at(-1)).toContain(first.status.error);
+  });
+
   test.each([
     ['stops at its signal', untilSignal],
     ['outlasts the drain', hang],

@@ -132,12 +132,12 @@ export function withOutcome(
   return { ...ended, error: outcome.error, failures, retryAtMs: wallMs + retryBackoffMs(policy, failures) };
 }
 
-/** One crash is an ordinary failover. From the second in a row, the job is the likely cause. */
+/** One crash is an ordinary failover. From the second in a row, the job may be the cause, though outages look the same. */
 function withCrash(record: ScheduleRecord, policy: SchedulePolicy, wallMs: number): ScheduleRecord {
   const crashes = (record.crashes ?? 0) + 1;
   if (crashes === 1) return { ...record, crashes };
   const resumeAtMs = wallMs + Math.min(CRASH_BACKOFF.firstMs * 2 ** (crashes - 2), CRASH_BACKOFF.maxMs);
-  const error = `its leader was lost in ${crashes} attempts in a row: check whether the job crashes or blocks its process`;
+  const error = `${crashes} attempts in a row were interrupted by a crash or a lost lease: the logs of their leaders show the cause`;
   const activeMs = waitedMs(record, wallMs) < policy.repeatWithinMs ? resumeAtMs : record.activeMs;
   return { ...record, crashes, resumeAtMs, activeMs, error };
 }
