@@ -223,11 +223,13 @@ const CLEARER_MESSAGES: ReadonlyMap<string, string> = new Map([
 
 /** `nats` 2.x gives codes such as `AUTHORIZATION_VIOLATION`, or the server's message in quotes; 3.x gives errors. */
 export function readClientFailure(error: unknown): ClientFailure {
+  // With this code, `nats` 2.x wraps what `tls.connect` has thrown, in the message that it also has for a server without TLS.
+  const { code, chainedError } = Object(error);
+  if (code === 'TLS' && isError(chainedError)) return { kind: 'other', text: chainedError.message };
   const raw = isError(error) ? error.message || String(Reflect.get(error, 'code') ?? error.name) : String(error);
   const bare = raw.replace(/^'(.*)'$/, '$1');
   const plain = /^[A-Z_]+$/.test(bare) ? bare.toLowerCase().replaceAll('_', ' ') : bare;
   const text = CLEARER_MESSAGES.get(plain.toLowerCase()) ?? plain;
   if (LOGIN.test(plain)) return { kind: 'login', text };
-  const code = isError(error) ? String(Reflect.get(error, 'code')) : '';
-  return { kind: [plain, text, code].some((each) => UNREACHABLE.test(each)) ? 'unreachable' : 'other', text };
+  return { kind: [plain, text, String(code)].some((each) => UNREACHABLE.test(each)) ? 'unreachable' : 'other', text };
 }

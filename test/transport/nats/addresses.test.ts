@@ -46,6 +46,21 @@ describe.each(CLIENT_PACKAGES)('An address, with %s', (client) => {
     for (const socket of sockets) socket.destroy();
     listener.close();
   });
+
+  it.each([
+    [{ servername: '127.0.0.1' }, /servername.* IP address/],
+    [{ checkServerIdentity: 'no' }, /checkServerIdentity.* must be of type function/],
+  ])('the TLS option %o, which Node.js rejects, is not blamed on the server', async (tls, message) => {
+    await using listener = createServer((socket) => {
+      socket.on('error', () => undefined).resume();
+      socket.write(
+        `INFO ${JSON.stringify({ version: '2.9.10', max_payload: 1_000, proto: 1, tls_required: true })}\r\n`,
+      );
+    });
+    await once(listener.listen(0, '127.0.0.1'), 'listening');
+    const servers = `127.0.0.1:${listener.address().port}`;
+    await expect(openWith(client, { servers, tls })).rejects.toThrow(message);
+  });
 });
 
 describe('parseServers', () => {
@@ -71,6 +86,7 @@ describe('parseServers', () => {
       ],
     ],
     [{ servers: 'u:p@ss@n1' }, [{ hostPort: 'n1:4222', host: 'n1', login: { user: 'u', pass: 'p@ss' } }]],
+    [{ servers: 'u:p w@n1' }, [{ hostPort: 'n1:4222', host: 'n1', login: { user: 'u', pass: 'p w' } }]],
     [{ servers: 'nats://u:@n1' }, [{ hostPort: 'n1:4222', host: 'n1', login: { user: 'u', pass: '' } }]],
   ])('reads %o', (options, addresses) => {
     expect(parseServers(options)).toEqual({ addresses, needsTls: false });
@@ -95,6 +111,9 @@ describe('parseServers', () => {
     [{ servers: 'n1:99999' }, 'nothing after the port'],
     [{ servers: 'nats://me:hunter2' }, 'give nats://host:port'],
     [{ servers: '$NATS_URL' }, 'give nats://host:port'],
+    [{ servers: 'nats://n1:4222 nats://n2:4222' }, 'separate addresses with commas'],
+    [{ servers: 'n1\nn2' }, 'separate addresses with commas'],
+    [{ servers: 'nats://me:hunter2@n1 nats://me:hunter2@n2' }, 'separate addresses with commas'],
     [{ servers: '' }, 'it is empty'],
     [{ servers: 'n1,tls://n2,' }, 'NATS server 3 of 3 cannot be used: it is empty'],
     [{ servers: [new URL('nats://me:hunter2@n1')] }, 'give a string'],

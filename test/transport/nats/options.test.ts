@@ -64,6 +64,8 @@ const MISTAKES = [
   [{ nkeyFile: '' }, 'nkeyFile is empty or not a string'],
   [{ tls: { cafile: 'ca.pem' } }, 'tls.cafile is not an option: did you mean tls.caFile?'],
   [{ tls: { serverName: 'n1' } }, 'did you mean tls.servername?'],
+  [{ username: 'u' }, 'username is not an option: did you mean user?'],
+  [{ userName: 'u' }, 'did you mean user?'],
   [{ tls: { caFile: '' } }, 'tls.caFile is empty or not a string'],
   [{ tls: { keyFile: Buffer.from(SECRET) } }, 'tls.keyFile is empty or not a string'],
   [{ tls: { ca: '' } }, 'tls.ca is empty'],

@@ -64,6 +64,8 @@ function parseAddress(text: string, shown: string): { readonly scheme: string; r
   if (/^["'“‘]|["'”’]$/.test(text)) throw invalidServer(shown, 'remove the quotation marks around it');
   const [, givenScheme, userInfo = '', host = '', port = String(DEFAULT_PORT)] =
     ADDRESS.exec(isIPv6(text) ? `[${text}]` : text) ?? [];
+  if (/\s/.test(text) && (host === '' || userInfo.includes('://')))
+    throw invalidServer(shown, 'it contains a space or a line break: separate addresses with commas');
   if (host === '' || Number(port) > 65_535)
     throw invalidServer(shown, 'give nats://host:port or nats://user:password@host:port, and nothing after the port');
   const scheme = givenScheme?.toLowerCase() ?? 'nats';
