@@ -3,6 +3,7 @@ import { describe } from '../../base/names.js';
 import type { StateChange } from '../../base/node-events.js';
 import { checkValue, integerIn } from '../../base/options.js';
 import { AsyncQueue } from '../../runtime/async-queue.js';
+import { checkWaiting, onAbort, type Waiting } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
 import type { Handler } from './handler.js';
 import { checkHooks, REPORT_HOOKS, VOTE_HOOKS } from './handler.js';
@@ -103,32 +104,43 @@ export class ChanHandler implements Handler {
 
   /**
    * Reads state changes from now on, beginning with the latest one if there was one. Ends after the change to `CLOSED`.
+   * The iterator throws the reason of `signal` when that aborts.
    */
-  stateChanges(): AsyncIterableIterator<ObservedChange> {
-    const reader = new AsyncQueue<ObservedChange>({
-      capacity: this.#capacity,
-      overflow: { merge: (older, newer) => ({ ...newer, from: older.from, missed: older.missed + newer.missed + 1 }) },
-      onEnd: () => this.#changeReaders.delete(reader),
-    });
+  stateChanges(waiting: Waiting = {}): AsyncIterableIterator<ObservedChange> {
+    const reader = this.#addReader(this.#changeReaders, checkWaiting('stateChanges', waiting), (older, newer) => ({
+      ...newer,
+      from: older.from,
+      missed: older.missed + newer.missed + 1,
+    }));
     if (this.#latest !== undefined) reader.push(this.#latest);
     this.#isLastReaderLate = this.#latest?.to === 'CLOSED';
     if (this.#isLastReaderLate) reader.end();
-    else this.#changeReaders.add(reader);
     return reader;
   }
 
   /**
    * Reads errors from now on. If the reader is slow, the oldest errors are dropped. Ends when the node has closed.
-   * While nobody reads, errors become warnings of the process.
+   * While nobody reads, errors become warnings of the process. The iterator throws the reason of `signal` when that aborts.
    */
-  errors(): AsyncIterableIterator<GraftError> {
-    const reader = new AsyncQueue<GraftError>({
-      capacity: this.#capacity,
-      overflow: { merge: (_older, newer) => newer },
-      onEnd: () => this.#errorReaders.delete(reader),
-    });
+  errors(waiting: Waiting = {}): AsyncIterableIterator<GraftError> {
+    const reader = this.#addReader(this.#errorReaders, checkWaiting('errors', waiting), (_older, newer) => newer);
     if (this.#latest?.to === 'CLOSED') reader.end();
-    else this.#errorReaders.add(reader);
+    return reader;
+  }
+
+  #addReader<T>(
+    readers: Set<AsyncQueue<T>>,
+    signal: AbortSignal | undefined,
+    merge: (older: T, newer: T) => T,
+  ): AsyncQueue<T> {
+    const onEnd = (): void => {
+      readers.delete(reader);
+      stopListening();
+    };
+    const reader = new AsyncQueue<T>({ capacity: this.#capacity, overflow: { merge }, onEnd });
+    const stopListening = onAbort(signal, () => reader.fail(signal?.reason));
+    readers.add(reader);
+    if (signal?.aborted) reader.fail(signal.reason);
     return reader;
   }
 }

@@ -1,4 +1,5 @@
 /** A ChanHandler never blocks the node, never grows without bound, and never leaves a reader with an outdated state. */
+import { getEventListeners } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import { GraftError } from '../../../src/base/errors.js';
 import type { State } from '../../../src/base/states.js';
@@ -238,5 +239,32 @@ describe('a subclass', () => {
 
   test('refuses an option that would hide its method', () => {
     expect(() => new Positioned({ grantVote: () => true })).toThrow('would hide the method grantVote()');
+  });
+});
+
+describe.each(['stateChanges', 'errors'] as const)('%s({ signal })', (method) => {
+  const reason = new Error('stopping');
+
+  test('throws the reason of the signal, also if that has aborted already, and stops reading', async () => {
+    const [handler, stopping] = [new ChanHandler(), new AbortController()];
+    const reading = readAll(handler[method]({ signal: stopping.signal }));
+    stopping.abort(reason);
+    await expect(reading).rejects.toBe(reason);
+    tell(handler, 'FOLLOWER', 'CANDIDATE');
+    await expect(readAll(handler[method]({ signal: stopping.signal }))).rejects.toBe(reason);
+    expect(handler.asyncError(new GraftError('INTERNAL', 'unread'))).toBe(false);
+  });
+
+  test('leaves no listener on the signal once the loop has ended', async () => {
+    const [handler, { signal }] = [new ChanHandler(), new AbortController()];
+    const [left] = [handler[method]({ signal }), handler[method]({ signal })];
+    await left.return();
+    tell(handler, 'FOLLOWER', 'CLOSED');
+    await readAll(handler[method]({ signal }));
+    expect(getEventListeners(signal, 'abort')).toEqual([]);
+  });
+
+  test.each([new AbortController().signal, { singal: 1 }, { signal: 1 }])('refuses other options (%#)', (options) => {
+    expect(() => new ChanHandler()[method](options)).toThrow(expect.objectContaining({ code: 'INVALID_OPTION' }));
   });
 });
