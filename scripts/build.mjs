@@ -141,7 +141,7 @@ async function bundle(entries, output) {
     preserveEntrySignatures: 'strict',
     resolve: { extensionAlias: { '.js': ['.ts'] } },
     external: (name) =>
-      name.startsWith('node:') || (name !== 'croner' && PACKAGES.some((each) => `${name}/`.startsWith(`${each}/`))),
+      name.startsWith('node:') || PACKAGES.some((each) => `${name}/`.startsWith(`${each}/`)),
     plugins: [inlineCroner(), serveBundledPage(), relocateUrls(output.dir)],
   });
   await build.write({

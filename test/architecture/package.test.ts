@@ -15,13 +15,12 @@ test('the library depends on protobufjs and eventemitter3 alone', () => {
   expect(manifest.optionalDependencies).toBeUndefined();
 });
 
-test('the clients of NATS, HTTP, gRPC and Prometheus, SQLite and croner are optional peers, so installing the library installs none', () => {
+test('the clients of NATS, HTTP, gRPC and Prometheus, PostgreSQL and SQLite are optional peers, so installing the library installs none', () => {
   const clients = [
     '@grpc/grpc-js',
     '@nats-io/transport-node',
     '@prometheus-io/client',
     'better-sqlite3',
-    'croner',
     'nats',
     'pg',
     'prom-client',
@@ -31,6 +30,11 @@ test('the clients of NATS, HTTP, gRPC and Prometheus, SQLite and croner are opti
   for (const name of Object.keys(manifest.peerDependencies)) {
     expect(manifest.peerDependenciesMeta[name]).toEqual({ optional: true });
   }
+});
+
+test('a package that is checked when it is loaded has no range, which would fail the install of a service that does not use it', () => {
+  for (const name of ['@grpc/grpc-js', 'better-sqlite3', 'pg', 'undici'])
+    expect(manifest.peerDependencies[name]).toBe('*');
 });
 
 test('package-lock.json names no download address, so that any registry serves', () => {

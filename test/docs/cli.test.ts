@@ -38,7 +38,8 @@ afterAll(async () => {
 
 test('the HTTP client is named in a version that the library takes', () => {
   const [, name = '', major] = /`graft run --peers` needs `(\w+)@(\d+)`/.exec(text) ?? [];
-  expect(new Map(Object.entries(manifest.peerDependencies)).get(name)).toMatch(`^${major}.`);
+  expect(manifest.peerDependencies).toHaveProperty([name]);
+  expect(manifest.devDependencies[name]).toMatch(`^${major}.`);
 });
 
 test('the exit codes are those that the program has', () => {

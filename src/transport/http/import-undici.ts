@@ -68,10 +68,11 @@ export async function importUndici(importClient?: ImportUndici): Promise<UndiciL
     throw new GraftError('DRIVER_FAILED', `the HTTP client does not load: npm install undici@8 (${why})`, { cause });
   }
   if (isUndici(module)) return module;
-  throw new GraftError('DRIVER_FAILED', 'the installed undici has no Pool and buildConnector: npm install undici@8');
+  throw new GraftError('DRIVER_FAILED', 'the installed undici is older than 7: npm install undici@8');
 }
 
-function isUndici(module: unknown): module is UndiciLike {
-  if (typeof module !== 'object' || module === null) return false;
-  return ['Pool', 'buildConnector'].every((name) => typeof Reflect.get(module, name) === 'function');
+/** Version 6 rejects our handlers, so a node would start and never elect. It lacks `cacheStores`, which came with 7.0. */
+export function isUndici(module: unknown): module is UndiciLike {
+  const { Pool, buildConnector, cacheStores } = Object(module);
+  return typeof Pool === 'function' && typeof buildConnector === 'function' && cacheStores !== undefined;
 }

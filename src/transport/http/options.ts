@@ -3,7 +3,7 @@ import { milliseconds, type OptionGroup, type OptionTable, oneOf, orNull } from 
 import { HTTP } from '../peers/addresses.js';
 import type { CredentialOptions } from '../peers/credentials.js';
 import { type HttpListenOptions, PEER_OPTIONS, type PeerSettings, parsePeerOptions } from '../peers/options.js';
-import type { UndiciLike } from './import-undici.js';
+import { isUndici, type UndiciLike } from './import-undici.js';
 
 export interface HttpDriverOptions extends CredentialOptions {
   /**
@@ -57,7 +57,11 @@ const GROUP: OptionGroup = {
     prefix: PREFIX,
     body: oneOf('protobuf', 'json'),
     requestTimeoutMs: milliseconds(1),
-    undici: true,
+    undici: {
+      // Only a whole module shows its version. An object with just the parts that the driver uses has no `Agent`.
+      accepts: (given) => Object(given).Agent === undefined || isUndici(given),
+      advice: 'it is older than 7: npm install undici@8',
+    },
     bodyTimeoutMs: orNull(milliseconds(1)),
   } satisfies OptionTable<HttpDriverOptions>,
 };

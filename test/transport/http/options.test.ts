@@ -113,9 +113,19 @@ test('a request timeout above the heartbeat interval is refused, with both value
   });
 });
 
+/** Its `Pool` has another interface for handlers, so no request would ever be sent. */
+const UNDICI_6 = { Pool: class {}, Agent: class {}, buildConnector: () => undefined };
+
+test('undici 6 is refused as an option too', () => {
+  expect(() => new HttpRpcDriver({ peers, undici: UNDICI_6 })).toThrow(
+    expect.objectContaining({ code: 'INVALID_OPTION', message: expect.stringContaining('older than 7') }),
+  );
+});
+
 test.each([
   ['is not installed', () => Promise.reject(new Error("Cannot find package 'undici'")), 'npm install undici@8'],
-  ['is another package', async () => ({ fetch: () => undefined }), 'has no Pool'],
+  ['is another package', async () => ({ fetch: () => undefined }), 'npm install undici@8'],
+  ['has version 6', async () => UNDICI_6, 'older than 7: npm install undici@8'],
 ])('if undici %s, DRIVER_FAILED says what to install', async (_, importClient, what) => {
   await expect(importUndici(importClient)).rejects.toMatchObject({
     code: 'DRIVER_FAILED',
