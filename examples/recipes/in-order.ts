@@ -1,7 +1,8 @@
 // A queue with one consumer. Every instance can publish, and the leader consumes the messages one at a time, in order.
 //
 // If the leader dies or loses NATS before `ackAck()`, the message is redelivered after `ack_wait`. Make `handle`
-// idempotent, for example by recording `order.seq`.
+// idempotent by recording a random id that the publisher puts into each order. `order.seq` does not do: a stream that is
+// restored or has lost writes uses its numbers again.
 import type { Work } from 'graft-election';
 import { AckPolicy, type JsMsg, type NatsConnection, nanos } from 'nats';
 

@@ -1,6 +1,6 @@
 // Sends the rows of the table `outbox` to a webhook, and deletes them. docs/guide/recipes.md has the two tables.
 //
-// Delivery is at least once, so the receiver must ignore an id that it has seen. Replace `publish` to use a broker.
+// Delivery is at least once, so the receiver must ignore a key that it has seen. Replace `publish` to use a broker.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'graft-election/pool';
 import pg from 'pg';
@@ -10,6 +10,8 @@ const TIMEOUT_MS = 15_000;
 
 interface Message {
   readonly id: string;
+  /** Random, since ids are used again after the database is restored. */
+  readonly key: string;
   /** JSON, as text so that large numbers keep their digits. */
   readonly payload: string;
 }
@@ -19,13 +21,13 @@ if (!DATABASE_URL || !WEBHOOK_URL) throw new Error('set DATABASE_URL and WEBHOOK
 const webhook = new URL(WEBHOOK_URL);
 
 /** Resolves only once the receiver has accepted the message. */
-async function publish({ id, payload }: Message, lost: AbortSignal): Promise<void> {
+async function publish({ id, key, payload }: Message, lost: AbortSignal): Promise<void> {
   // Not AbortSignal.timeout(), which can be garbage collected inside AbortSignal.any() and then never fires.
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(new Error(`no response to message ${id}`)), TIMEOUT_MS);
   const response = await fetch(webhook, {
     method: 'POST',
-    headers: { 'content-type': 'application/json', 'idempotency-key': id },
+    headers: { 'content-type': 'application/json', 'idempotency-key': key },
     body: payload,
     redirect: 'error', // a redirect could turn the POST into a GET, which succeeds without the message
     signal: AbortSignal.any([lost, timeout.signal]),
@@ -67,7 +69,7 @@ await pool.lead(
     while (!signal.aborted) {
       // Always read from the start: a row can commit after one with a higher id, so a cursor would skip it.
       const { rows } = await db.query<Message>(
-        'SELECT id::text, payload::text FROM outbox ORDER BY outbox.id LIMIT 100',
+        'SELECT id::text, key, payload::text FROM outbox ORDER BY outbox.id LIMIT 100',
       );
       for (const message of rows) {
         if (signal.aborted || !isLeader()) return;

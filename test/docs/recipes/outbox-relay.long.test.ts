@@ -41,7 +41,7 @@ const remaining = () => server.sql("SELECT string_agg(id::text, ' ' ORDER BY id)
 const fence = async () => Number(await server.sql('SELECT token FROM outbox_fence'));
 
 interface Delivery {
-  readonly id: string;
+  readonly key: string;
   readonly body: string;
   readonly response: ServerResponse;
 }
@@ -50,7 +50,7 @@ interface Delivery {
 async function startRelay(url = server.url) {
   const deliveries: Delivery[] = [];
   const webhook = createServer(async (request, response) => {
-    deliveries.push({ id: String(request.headers['idempotency-key']), body: await text(request), response });
+    deliveries.push({ key: String(request.headers['idempotency-key']), body: await text(request), response });
   });
   await once(webhook.listen(0, '127.0.0.1'), 'listening');
   const WEBHOOK_URL = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}`;
@@ -62,9 +62,9 @@ async function startRelay(url = server.url) {
   });
   const next = () => vi.waitFor(() => deliveries.shift() ?? Promise.reject(new Error('no delivery')), WAIT);
   const accept = async () => {
-    const { id, body, response } = await next();
+    const { body, response } = await next();
     response.end();
-    return `${id}: ${body}`;
+    return body;
   };
   return { service, deliveries, next, accept };
 }
@@ -81,9 +81,9 @@ test('sends rows in the order of their ids, and one that commits late is not ski
   const late = await beginTransaction(insertion('"late"'));
   await server.sql('INSERT INTO outbox (payload) SELECT to_jsonb(n) FROM generate_series(2, 11) AS n');
   const relay = await startRelay();
-  for (let id = 2; id <= 11; id++) expect(await relay.accept()).toBe(`${id}: ${id}`);
+  for (let id = 2; id <= 11; id++) expect(await relay.accept()).toBe(`${id}`);
   await late.commit();
-  expect(await relay.accept()).toBe('1: "late"');
+  expect(await relay.accept()).toBe('"late"');
   await expect.poll(remaining, WAIT).toBe('');
 });
 
@@ -93,7 +93,20 @@ test('repeats a message that is refused, redirected or cut off, before it sends 
   (await relay.next()).response.writeHead(503).end();
   (await relay.next()).response.writeHead(302, { location: '/login' }).end();
   (await relay.next()).response.destroy();
-  expect([await relay.accept(), await relay.accept()]).toEqual(['1: "a"', '2: "b"']);
+  expect([await relay.accept(), await relay.accept()]).toEqual(['"a"', '"b"']);
+});
+
+test('a new message has a new idempotency key, although a restore has given it an old id', async () => {
+  const relay = await startRelay();
+  const keys = new Set<string>();
+  for (const payload of ['"before"', '"after"']) {
+    await server.sql('ALTER TABLE outbox ALTER id RESTART', insertion(payload));
+    const { key, response } = await relay.next();
+    keys.add(key);
+    response.end();
+    await expect.poll(remaining, WAIT).toBe('');
+  }
+  expect(keys.size).toBe(2);
 });
 
 test('survives the end of an idle connection', async () => {
@@ -103,7 +116,7 @@ test('survives the end of an idle connection', async () => {
   await server.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT id::text%'");
   await relay.service.prints(/an idle connection has failed/);
   response.end();
-  expect(await relay.accept()).toBe('2: "b"');
+  expect(await relay.accept()).toBe('"b"');
 });
 
 test('after SIGTERM it finishes the message in flight, sends no other, and exits', async () => {
@@ -129,7 +142,7 @@ test('the delayed DELETE of a deposed leader changes nothing', async () => {
 
   const successor = await startRelay();
   const repeated = await successor.next();
-  expect(repeated.id).toBe('1');
+  expect([repeated.key, repeated.body]).toEqual([first.key, first.body]);
   expect(await fence()).toBeGreaterThan(oldToken);
   heal();
   await old.service.prints(/message 1 was not deleted/);
