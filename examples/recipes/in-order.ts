@@ -10,7 +10,7 @@ type Handle = (order: JsMsg, how: { token: number; lost: AbortSignal }) => Promi
 
 /** Consumes the existing stream `orders`. */
 export function inOrder(connection: NatsConnection, handle: Handle): Work {
-  return async ({ term, signal, lost = signal, isLeader }) => {
+  return async ({ term, signal, lost, isLeader }) => {
     const manager = await connection.jetstreamManager();
     await manager.consumers.add('orders', {
       durable_name: 'billing',

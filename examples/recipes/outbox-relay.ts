@@ -64,7 +64,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => pool.close(
 
 await pool.lead(
   'relay',
-  async ({ term, signal, lost = signal, isLeader }) => {
+  async ({ term, signal, lost, isLeader }) => {
     await raiseFence(term);
     while (!signal.aborted) {
       // Always read from the start: a row can commit after one with a higher id, so a cursor would skip it.

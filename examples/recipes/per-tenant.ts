@@ -11,7 +11,7 @@ type Handle = (job: JsMsg, how: { token: number; lost: AbortSignal }) => Promise
 
 /** Consumes `jobs.<tenant>` of the existing stream `jobs`. */
 export function perTenant(connection: NatsConnection, handle: Handle): NamedShardWork {
-  return async ({ shard, term, signal, lost = signal, isLeader }) => {
+  return async ({ shard, term, signal, lost, isLeader }) => {
     const manager = await connection.jetstreamManager();
     await manager.consumers.add('jobs', {
       durable_name: shard,

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { Work } from 'graft-election';
 
 export function polling(intervalMs: number, poll: (how: { token: number; lost: AbortSignal }) => Promise<void>): Work {
-  return async ({ term, signal, lost = signal }) => {
+  return async ({ term, signal, lost }) => {
     while (!signal.aborted) {
       await poll({ token: term, lost }); // a planned transfer waits for this
       await setTimeout(intervalMs, undefined, { signal });

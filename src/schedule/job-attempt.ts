@@ -37,7 +37,7 @@ export interface AttemptEnd {
  */
 export async function attemptJob(
   status: RunStatus,
-  leadership: Required<Leadership>,
+  leadership: Leadership,
   { job, track, clock, timeoutMs, drainTimeoutMs, finishMs }: JobAttemptOptions,
 ): Promise<AttemptEnd> {
   const controls = new RunControls(leadership);
@@ -97,7 +97,7 @@ class RunControls {
   readonly #takenSignals = new Set<AbortSignal>();
   #wasDenied = false;
 
-  constructor(leadership: Required<Leadership>) {
+  constructor(leadership: Leadership) {
     this.#leadership = leadership;
     this.stop = new ChildSignal(leadership.lost);
     this.lost = new ChildSignal(leadership.lost);

@@ -20,7 +20,7 @@ import type { SchedulePolicy } from './core/schedule.js';
 import type { CronLike } from './cron.js';
 
 /** One run, as a scheduled job receives it. */
-export interface ScheduledRun extends Required<Omit<Leadership, 'setFailing'>> {
+export interface ScheduledRun extends Omit<Leadership, 'setFailing'> {
   /**
    * Aborts when the job must stop: at its timeout, when leadership is lost, or `drainTimeoutMs` after a planned handover has
    * begun. The run then does not count as finished.

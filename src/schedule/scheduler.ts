@@ -73,7 +73,7 @@ export interface RegisteredSchedule extends ScheduleLogOptions {
  */
 export class Scheduler {
   readonly #schedule: RegisteredSchedule;
-  readonly #leadership: Required<Leadership>;
+  readonly #leadership: Leadership;
   readonly #stored: StoredRecord;
   readonly #requests: RunRequests;
   readonly #log: ScheduleLog;
@@ -90,7 +90,7 @@ export class Scheduler {
     const { name, store, clock } = schedule;
     this.#schedule = schedule;
     this.#tenure = new Tenure(clock.nowMs());
-    this.#leadership = { ...leadership, lost: leadership.lost ?? leadership.signal };
+    this.#leadership = leadership;
     this.#stored = new StoredRecord(name, store, clock);
     this.#requests = new RunRequests(name, clock);
     this.#log = new ScheduleLog(schedule);

@@ -19,10 +19,8 @@ export interface Leadership {
    * Aborts when another instance may start the work: at once when leadership is lost, and in a planned transfer only
    * when `drainTimeoutMs` has passed or the lease expires. Use it to cancel work in progress. Like any event it is late
    * in a blocked process, whereas {@link isLeader} is not.
-   *
-   * Always present. It is optional only so that a `Leadership` built in a test can omit it.
    */
-  readonly lost?: AbortSignal;
+  readonly lost: AbortSignal;
   /**
    * Whether this leadership is valid at this instant, by the clock. Check it before every step that must not run twice.
    * It stays true while a transfer waits for the work, so that work in progress can finish.
