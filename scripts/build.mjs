@@ -89,7 +89,7 @@ async function writeDeclarations() {
   // Only the types of the HTTP and gRPC drivers need @types/node. Projects that use another entry point must compile without it.
   const optional = '// @ts-ignore: optional, for the HTTP and gRPC drivers\n$&';
   const declarations = readFileSync(rolledUp, 'utf8');
-  write('cjs/declarations.d.ts', declarations.replace(/^import .* from 'node:/gm, optional));
+  write('cjs/declarations.d.ts', declarations.replace(/^import .* from 'node:/gm, optional) + eventOverloads());
   for (const entry of ENTRIES) {
     const text = readFileSync(join(scratch, `${entry}.d.ts`), 'utf8');
     if (/^export (?!(?:type )?\{)/m.test(text)) throw new Error(`src/${entry}.ts may only re-export names`);
@@ -99,6 +99,28 @@ async function writeDeclarations() {
     }
   }
   rmSync(scratch, { recursive: true });
+}
+
+/**
+ * `once()` and `on()` of `node:events` work with our classes, but their types ask for a whole `EventEmitter`. API Extractor
+ * drops module augmentations, so these overloads are added afterwards. They must compile without @types/node.
+ */
+function eventOverloads() {
+  const emitters = {
+    PoolEvents: 'Pool',
+    VoterEvents: 'Voter',
+    // A node, replica, map or host. `emit` excludes a real EventEmitter, which has other payloads.
+    NodeEvents: `{ on<Each extends keyof NodeEvents>(name: Each, listener: Listener<Each>): unknown; status(): unknown; emit?: never }`,
+  };
+  const onOptions = '{ close?: readonly string[]; highWaterMark?: number; lowWaterMark?: number }';
+  const overloads = Object.entries(emitters).flatMap(([events, emitter]) => {
+    const start = `<Name extends keyof ${events}>(emitter: ${emitter}, name: Name, options?: Waiting`;
+    return [
+      `function once${start}): Promise<[${events}[Name]]>;`,
+      `function on${start} & ${onOptions}): AsyncIterableIterator<[${events}[Name]]>;`,
+    ];
+  });
+  return `\ndeclare module 'node:events' {\n    ${overloads.join('\n    ')}\n}\n`;
 }
 
 async function rollUp(input, output) {
@@ -140,8 +162,7 @@ async function bundle(entries, output) {
     transform: { target: 'node26' },
     preserveEntrySignatures: 'strict',
     resolve: { extensionAlias: { '.js': ['.ts'] } },
-    external: (name) =>
-      name.startsWith('node:') || PACKAGES.some((each) => `${name}/`.startsWith(`${each}/`)),
+    external: (name) => name.startsWith('node:') || PACKAGES.some((each) => `${name}/`.startsWith(`${each}/`)),
     plugins: [inlineCroner(), serveBundledPage(), relocateUrls(output.dir)],
   });
   await build.write({
