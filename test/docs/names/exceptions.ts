@@ -18,7 +18,7 @@ const BY_ORIGIN = {
   Jest: 'jest.useFakeTimers()',
   Kubernetes: 'LeaseDuration emptyDir failureThreshold',
   Prometheus: 'PodMonitor __meta_kubernetes_namespace rule_files static_configs',
-  'croner and SQL': 'BIGINT Cron()',
+  'croner and SQL': 'BIGINT Cron Cron() croner',
   'time zones': 'BST EST PST',
   'Go graft': `AsyncError Close ClusterInfo CurrentState CurrentTerm() ErrClusterName ErrClusterSize ErrHandlerReq ErrLogCorrupt
     ErrLogNoExist ErrLogNoState ErrLogReq ErrRpcDriverReq GrantVote HeartBeat Init Leader() New() NewChanHandler() NewMockRpc()
