@@ -229,6 +229,10 @@ export class ReplicaShell<Command, Result> extends Shell<RaftEffect, PostedRaftI
     return super.close();
   }
 
+  protected override get needsLeader(): boolean {
+    return true;
+  }
+
   /** Waits for the commands in flight, which would otherwise end as `OUTCOME_UNKNOWN`. */
   protected override finishCalls(): Promise<unknown> | undefined {
     if (this.#failure !== undefined) return undefined;

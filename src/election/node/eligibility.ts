@@ -11,6 +11,8 @@ export interface EligibilityOptions {
   readonly loop: LoopHandle<{ readonly kind: 'canLead'; readonly canLead: boolean } | { readonly kind: 'campaign' }>;
   readonly leadershipTransfer: LeadershipTransfer;
   readonly drainTimeoutMs: number;
+  /** True for a replica, whose reads and writes need a leader whatever its work does. */
+  readonly needsLeader: boolean;
 }
 
 /** The wait before a last-resort campaign, in longest election timeouts. A healthy voter is elected well within it. */
@@ -29,7 +31,7 @@ const HEARTBEATS_PER_CHECK = 3;
  *
  * If there is no healthy one, the cluster still needs a leader: the program may have other work under `lead()`, or may
  * act on `isLeader()`. So after a while without a leader, such a node campaigns as a last resort. If it wins, it
- * transfers leadership as soon as a healthy voter responds.
+ * transfers leadership as soon as a healthy voter responds. A replica that leads becomes a last resort without stepping down.
  */
 export class Eligibility {
   readonly #options: EligibilityOptions;
@@ -64,10 +66,11 @@ export class Eligibility {
   async noteWork(work: WorkStatus): Promise<void> {
     const hasJustFailed = work.failures > this.#work.failures;
     this.#work = work;
-    const { elector, leadershipTransfer } = this.#options;
-    // Other work under `lead()` is drained before stepping down (rule 9, leadership transfer).
+    const { elector, leadershipTransfer, needsLeader } = this.#options;
     if (hasJustFailed && elector.state === 'LEADER') {
-      await leadershipTransfer.stepDown(elector.term, () => this.update());
+      if (needsLeader && !elector.mayHandOver()) this.#isLastResort = true;
+      // Other work under `lead()` is drained before stepping down (rule 9, leadership transfer).
+      else await leadershipTransfer.stepDown(elector.term, () => this.update());
     }
     this.update();
   }
@@ -117,12 +120,13 @@ export class Eligibility {
   }
 
   /**
-   * A node that backs off under `retry` becomes eligible again by itself. In interop mode followers do not respond to
-   * heartbeats, so a last-resort leader would never learn that a healthy node is back.
+   * A node that backs off under `retry` becomes eligible again by itself, but a replica cannot wait for that. In interop mode
+   * followers do not respond to heartbeats, so a last-resort leader would never learn that a healthy node is back.
    */
   #mayBeLastResort(): boolean {
     const { state, isBackingOff } = this.#work;
-    return (state === 'failed' || state === 'stopping') && !isBackingOff && !this.#options.elector.settings.interop;
+    const { elector, needsLeader } = this.#options;
+    return (state === 'failed' || state === 'stopping') && (needsLeader || !isBackingOff) && !elector.settings.interop;
   }
 
   #endLastResort(): void {
@@ -143,11 +147,13 @@ export class Eligibility {
 
   /**
    * The node with the fewest failures has the most work left, so it goes first. Work that is still stopping gets its
-   * `drainTimeoutMs` in addition.
+   * `drainTimeoutMs` in addition. A replica's requests are waiting, so it only lets the healthy voters time out first.
    */
   #waitMs(): number {
-    const { elector, drainTimeoutMs } = this.#options;
-    const stepMs = TIMEOUTS_PER_FAILURE * elector.settings.timings.electionTimeoutMaxMs;
+    const { elector, drainTimeoutMs, needsLeader } = this.#options;
+    const { electionTimeoutMaxMs } = elector.settings.timings;
+    if (needsLeader) return electionTimeoutMaxMs;
+    const stepMs = TIMEOUTS_PER_FAILURE * electionTimeoutMaxMs;
     if (this.work === 'stopping') return drainTimeoutMs + stepMs;
     return Math.min(this.#work.failures, MAX_FAILURES_COUNTED) * stepMs;
   }

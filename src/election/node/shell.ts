@@ -146,7 +146,8 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
     });
     this.leaderTasks = leaderTasks;
     this.leadershipTransfer = new LeadershipTransfer({ elector, clock, loop, leaderTasks, events });
-    this.eligibility = new Eligibility({ elector, loop, leadershipTransfer: this.leadershipTransfer, drainTimeoutMs });
+    const { leadershipTransfer, needsLeader } = this;
+    this.eligibility = new Eligibility({ elector, loop, leadershipTransfer, drainTimeoutMs, needsLeader });
     this.#measurements = new Measurements(elector);
     this.delay = new EventLoopDelay({ leaseMs, remedy: remedies.blocked, report });
     this.#timingsWatch = new TimingsWatch({ timings, measurements: this.#measurements, report });
@@ -174,6 +175,11 @@ export abstract class Shell<CoreEffect, OwnInput = never> implements NodeBackend
   protected abstract flushStorage(): Promise<void>;
 
   protected abstract closeStorage(): Promise<unknown>;
+
+  /** Whether the core serves requests that need a leader, whatever the work under `lead()` does. The constructor reads it. */
+  protected get needsLeader(): boolean {
+    return false;
+  }
 
   /** What a closing node waits for while it still follows its leader. Must not reject. */
   protected finishCalls(): Promise<unknown> | undefined {

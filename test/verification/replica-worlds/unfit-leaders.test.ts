@@ -48,6 +48,8 @@ test('two replicas whose work has failed do not take turns: one leads until the 
   await world.settled(former.replica.propose('missed by the one that could work'));
   const works = [former, second].map(({ replica }) => replica.lead(() => Promise.reject(new Error('failed'))));
   await world.settled(Promise.allSettled(works));
+  world.network.isolate(second.id);
+  await world.until(() => world.leader === undefined);
   const { term } = second.replica.election;
   world.network.heal();
   await world.until(() => fit.replica.election.isLeader());

@@ -1,4 +1,4 @@
-import { Eligibility } from '../../../../src/election/node/eligibility.js';
+import { Eligibility, type EligibilityOptions } from '../../../../src/election/node/eligibility.js';
 import { RaftLeadership } from '../../../../src/replica/core/raft/leadership.js';
 import type { WorkStatus } from '../../../../src/runtime/work/leader-tasks.js';
 
@@ -7,9 +7,13 @@ Object.assign(RaftLeadership.prototype, { noteRejectedCandidate: () => undefined
 
 /**
  * Without rule 25 (transfer): a replica whose work has failed never campaigns, though the others lack its entries. It must not
- * campaign as a last resort either (rule 10), which would hide the bug. A node that is backing off never does.
+ * campaign as a last resort either (rule 10), which would hide the bug. A plain node that is backing off never does.
  */
 export class NeverStandsForItsEntries extends Eligibility {
+  constructor(options: EligibilityOptions) {
+    super({ ...options, needsLeader: false });
+  }
+
   override noteWork(work: WorkStatus): Promise<void> {
     return super.noteWork({ ...work, isBackingOff: true });
   }
