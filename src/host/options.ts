@@ -105,7 +105,10 @@ export interface RemoveOptions extends Waiting {
 
 /** The options of `ReplicaHost.restore`. */
 export interface RestoreGroupOptions extends MoveOptions, RemoveOptions {
-  /** True to replace a group of that name, which is lost then. Default false. */
+  /**
+   * True to replace a group of that name, which is lost then. It keeps its `copies` or `voters` unless either is given. A group
+   * with `voters` takes another placement only with `force`. Default false.
+   */
   readonly replace?: boolean | undefined;
 }
 

@@ -172,8 +172,8 @@ export class ReplicaHost<Group, Request = unknown, Response = unknown> implement
    * Creates a group from the backup of a group or of a stand-alone replica, given as a path or as bytes. The group serves, and
    * replaces an existing one, only once its state machine has read the backup and a majority of its hosts have it. Fencing
    * tokens and versions keep rising.
-   * @throws GraftError `GROUP_EXISTS`; `TOO_MANY_GROUPS`; `UPGRADE_NEEDED`; `UNSAFE_CHANGE` without such a majority; as
-   *   `restoreSnapshot` and `Replica.propose`; the error of a replica that cannot start on the backup. Nothing is replaced
+   * @throws GraftError `GROUP_EXISTS`; `TOO_MANY_GROUPS`; `UPGRADE_NEEDED`; `UNSAFE_CHANGE` without such a majority, or for
+   *   other hosts than the replaced group's `voters`; as `restoreSnapshot` and `Replica.propose`; the error of a replica that cannot start on the backup. Nothing is replaced
    *   then, except perhaps after `OUTCOME_UNKNOWN` or an abort.
    */
   async restore(name: string, file: string | Uint8Array, options: RestoreGroupOptions = {}): Promise<void> {

@@ -11,7 +11,7 @@ import { type HostTask, RANK, type RationedQueue } from '../capacity/rationed-qu
 import { type CatalogueResult, MAX_LISTED_GROUPS, type Placement, type Restored } from '../core/catalogue-records.js';
 import { restoreOvertaken } from '../core/catalogue-state.js';
 import { placementRefusal, restoreRefusal, upgradeRefusal } from '../core/refusals.js';
-import { unconfirmedStopRefusal } from '../core/restore-refusals.js';
+import { pinOf, pinRefusal, unconfirmedStopRefusal } from '../core/restore-refusals.js';
 import { choiceOf, targetVoters, votersAmong } from '../core/target.js';
 import { assertOpen, lastingRefusal, settlingMs } from '../host-parts.js';
 import { parseGroupName, parsePlacement, type RestoreAllOptions, type RestoreGroupOptions } from '../options.js';
@@ -62,10 +62,10 @@ export class GroupRestores<Group> {
     const { replace = false, force, signal } = options;
     parseGroupName(name);
     const isDefault = parsePlacement(options) === undefined && options.copies === undefined;
-    // A group with `copies` keeps that policy, whatever the default of this host is.
-    const copies =
-      replace && isDefault ? (await catalogue.read({ signal })).listings.get(name)?.copies : options.copies;
-    const { voters, choice, seenIndex } = await calls.checkHosts(name, { ...options, copies });
+    // A group keeps its `copies` or `voters`, whatever the default of this host is.
+    const old = replace && isDefault ? (await catalogue.read({ signal })).listings.get(name) : undefined;
+    const kept = old && { copies: old.copies, voters: pinOf(old) };
+    const { voters, choice, seenIndex } = await calls.checkHosts(name, { ...options, ...kept });
     await using backup = await openBackup(file);
     const plan = { name, voters, copies: choice?.copies, seenIndex, replace, force, signal };
     const failure = await this.#restore({ ...plan, file: backup, bytes: backup.bytes });
@@ -101,7 +101,7 @@ export class GroupRestores<Group> {
 
   /** @throws GraftError `UPGRADE_NEEDED`. */
   async #findRefusal(plan: RestorePlan): Promise<GraftError | undefined> {
-    const { calls, catalogue, facts, id } = this.#host;
+    const { catalogue, facts, id } = this.#host;
     const { name, voters, copies } = plan;
     const { listings } = await catalogue.read({ signal: plan.signal });
     const refusal =
@@ -109,7 +109,7 @@ export class GroupRestores<Group> {
       listings.has(plan.name) &&
       (await lastingRefusal(this.#host, () => upgradeRefusal(facts, 'replacing a group'), plan));
     if (refusal) throw refusal;
-    const needsForce = plan.replace && (await calls.findDiscardRefusal(name, 'replaced', plan));
+    const needsForce = await this.#findReplaceRefusal(plan);
     if (needsForce) return needsForce;
     // The first copy runs here, wherever the group is placed. The catalogue chooses no host that is short of heap.
     const hosts = copies === undefined ? voters && [id, ...voters] : [id];
@@ -120,9 +120,21 @@ export class GroupRestores<Group> {
     return await lastingRefusal(this.#host, check, plan);
   }
 
+  /** Why the old group might go on acknowledging writes. */
+  async #findReplaceRefusal(plan: RestorePlan): Promise<GraftError | undefined> {
+    if (!plan.replace || plan.force) return undefined;
+    return (
+      (await this.#host.calls.findDiscardRefusal(plan.name, 'replaced', plan)) ?? (await this.findPinRefusal(plan))
+    );
+  }
+
+  protected findPinRefusal(plan: RestorePlan): Promise<GraftError | undefined> {
+    return lastingRefusal(this.#host, () => pinRefusal(this.#host.facts, plan.name, plan.voters), plan);
+  }
+
   /** The core abandons the restore if this ends before it is committed. @returns as {@link #restore}. */
   async #run(plan: RestorePlan): Promise<unknown> {
-    const { calls, catalogue, facts, id, reconciler, settings } = this.#host;
+    const { catalogue, facts, id, reconciler, settings } = this.#host;
     const { name, bytes, voters, copies, seenIndex, replace, signal } = plan;
     const hosts = copies !== undefined ? [id] : targetVoters(catalogue.placementOf(plan));
     const noSpace = this.#host.disk.refusal(`the restore of group ${describe(name)}`, hosts, bytes, this.#bytes);
@@ -138,8 +150,8 @@ export class GroupRestores<Group> {
       if (reserved === undefined) throw restoreOvertaken(name);
       const release = await this.#writes.acquire();
       const firstTerm = await this.#write(plan, reserved).finally(release);
-      // Hosts may have been cut off, failed or filled up while the copy was written.
-      const needsForce = replace && (await calls.findDiscardRefusal(name, 'replaced', plan));
+      // Hosts may have been cut off, failed or filled up while the copy was written, and the group may have been moved.
+      const needsForce = await this.#findReplaceRefusal(plan);
       if (needsForce) return needsForce;
       const placement =
         copies === undefined

@@ -20,6 +20,29 @@ export function unconfirmedStopRefusal(facts: HostFacts, name: string): GraftErr
   return discardRefusal(facts, name, 'replaced') ?? silenceRefusal(facts, name, 'replaced', voters);
 }
 
+/** The `voters` that the user has given to a group. They include removed hosts, or a restore would hide that it lacks copies. */
+export function pinOf(listing: Listing | undefined): readonly NodeId[] | undefined {
+  return listing?.copies === undefined ? (listing?.policy ?? listing?.voters) : undefined;
+}
+
+/**
+ * Rule G27: the hosts of a pinned group do not confirm their stop. It has lost its quorum for certain only if a majority of
+ * those same hosts runs the restored group.
+ */
+export function pinRefusal(facts: HostFacts, name: string, voters: readonly NodeId[] = []): GraftError | undefined {
+  const listing = facts.catalogue.listings.get(name);
+  if (listing?.voters === undefined || listing.copies !== undefined) return undefined;
+  const pinned = listing.voters;
+  const refuse = (why: string, advice: string): GraftError =>
+    new GraftError('UNSAFE_CHANGE', `group ${describe(name)} was not replaced: ${why}. ${advice}`);
+  if (new Set(pinned).symmetricDifference(new Set(voters)).size > 0) {
+    const why = `it is pinned to ${pinned.join(', ')}, which could go on serving it beside a copy on other hosts`;
+    return refuse(why, 'Give those as voters, or remove() the group first');
+  }
+  if (knownVoters(facts, listing).every((id) => pinned.includes(id))) return undefined;
+  return refuse(`it is still moving to ${pinned.join(', ')}`, 'Let the move finish, or remove() the group first');
+}
+
 function silenceRefusal(
   facts: HostFacts,
   name: string,

@@ -179,8 +179,11 @@ export class Operator {
     const replace = kind !== 'restoreIfAbsent';
     const restore = restores.begin({
       ...{ name, replace, backup: random.pick(backups), isReadable: kind !== 'restoreUnreadable' },
-      countTarget: () =>
-        copies ?? (voters ?? world.plan.founders).filter((id) => !world.leaving.has(world.machine(id))).length,
+      countTarget: () => {
+        const targets = voters ? [voters] : [world.plan.founders, ...(replace ? world.targets.pinsOf(name) : [])];
+        const sizes = targets.map((ids) => ids.filter((id) => !world.leaving.has(world.machine(id))).length);
+        return copies ?? Math.min(...sizes);
+      },
     });
     try {
       await this.#place(attempt, () => host.restore(name, restore.file, { voters, copies, replace, signal }), {

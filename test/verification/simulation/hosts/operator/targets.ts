@@ -8,6 +8,8 @@ interface Request {
   readonly copies: number | undefined;
   /** Only for a restore that keeps the `copies` of the group that it replaces: the values that it may find. */
   readonly keptCopies: Set<number> | undefined;
+  /** Likewise, the `voters` that it may find. */
+  readonly keptVoters: Set<readonly string[]> | undefined;
   /** The hosts whose removal the catalogue does not remember. */
   readonly forgotten: Set<string>;
   /** `Infinity` while the call may still take effect. */
@@ -32,10 +34,12 @@ export class Targets {
   ): (outcome: 'applied' | 'perhaps applied' | 'refused') => void {
     const calledAtMs = this.#world.nowMs;
     const keptCopies = replace && voters === undefined && copies === undefined ? new Set<number>() : undefined;
-    const request = { name, voters, copies, keptCopies, forgotten: new Set<string>(), endedAtMs: Infinity };
+    const keptVoters = keptCopies && new Set(this.pinsOf(name));
+    const request = { name, voters, copies, keptCopies, keptVoters, forgotten: new Set<string>(), endedAtMs: Infinity };
     for (const other of this.#requestsFor(name)) {
       for (const each of copiesOf(other)) keptCopies?.add(each);
       if (copies !== undefined && other.endedAtMs === Infinity) other.keptCopies?.add(copies);
+      if (voters !== undefined && other.endedAtMs === Infinity) other.keptVoters?.add(voters);
     }
     this.#requests.add(request);
     return (outcome) => {
@@ -46,6 +50,15 @@ export class Targets {
         if (other.name === name && other.endedAtMs < calledAtMs) this.#requests.delete(other);
       }
     };
+  }
+
+  /** The `voters` that the group may have. */
+  pinsOf(name: string): readonly (readonly string[])[] {
+    return this.#requestsFor(name).flatMap(({ voters, keptVoters = [], forgotten }) =>
+      (voters ? [voters] : [...keptVoters]).flatMap((ids) =>
+        ids.some((id) => forgotten.has(id)) ? [ids, ids.filter((id) => !forgotten.has(id))] : [ids],
+      ),
+    );
   }
 
   /** Rule G31: a removal that begins before the catalogue's upgrade shortens `voters` without a record, as in release 0.3. */
@@ -62,11 +75,11 @@ export class Targets {
       host.status().unhealthy.some((group) => group.name === name && group.problem === 'underReplicated'),
     );
     if (isReported) this.#world.note('a group is reported as under-replicated');
-    const targets = this.#requestsFor(name).flatMap(({ voters, copies, keptCopies = [], forgotten }) => [
-      copies ?? voters ?? hosts,
-      ...keptCopies,
-      ...(voters?.some((id) => forgotten.has(id)) ? [voters.filter((id) => !forgotten.has(id))] : []),
-    ]);
+    const unpinned = this.#requestsFor(name).filter(({ voters }) => voters === undefined);
+    const targets = [
+      ...unpinned.flatMap(({ copies, keptCopies = [] }) => [copies ?? hosts, ...keptCopies]),
+      ...this.pinsOf(name),
+    ];
     const fits = (target: number | readonly string[]): boolean =>
       typeof target === 'number'
         ? holders.length === target && !isReported

@@ -1,0 +1,135 @@
+// A replacing restore leaves a group with `voters` on its hosts (docs/internals/groups.md, rule G27).
+import { afterEach, expect, test, vi } from 'vitest';
+import { GroupRestores } from '../../../src/host/backup/group-restores.js';
+import { Catalogue } from '../../../src/host/catalogue/catalogue.js';
+import { Hosts } from '../hosts.js';
+import { backUp, errorWith, restoreAll } from '../placement/backups.js';
+import {
+  backupOf,
+  expectPlan,
+  FAILOVER_MS,
+  FIVE_HOSTS,
+  outcomeOf,
+  StartGate,
+  untilPlaced,
+  write,
+} from './scenarios.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+const PIN = ['c', 'd', 'e'];
+
+/** The group `tenant` has the plan `live`, and its backup has `saved`. Host a leads the catalogue and restores. */
+async function pinned(options = {}, voters = PIN) {
+  const hosts = await Hosts.start({ balance: false, timeoutMs: 5_000, ...options }, FIVE_HOSTS);
+  await write(hosts, voters[0], 'tenant', 'saved', { voters });
+  const backup = await backupOf(hosts, voters[0], 'tenant');
+  await write(hosts, voters[0], 'tenant', 'live');
+  await hosts.handTo('a');
+  const restore = (more = {}) => hosts.settle(hosts.host('a').restore('tenant', backup, { replace: true, ...more }));
+  return { hosts, restore };
+}
+
+function beforeCommand(op, action) {
+  const { propose } = Catalogue.prototype;
+  vi.spyOn(Catalogue.prototype, 'propose').mockImplementation(async function (command, waiting) {
+    if (command.op === op) await action();
+    return await propose.call(this, command, waiting);
+  });
+}
+
+test.each([
+  [{}, {}],
+  [{ copies: 3 }, {}],
+  [{}, { force: true }],
+  [{}, { voters: ['e', 'c', 'd'] }],
+])('on hosts with %j, a restore with %j keeps the voters', async (options, more) => {
+  const { hosts, restore } = await pinned(options);
+  await restore(more);
+  await hosts.clock.advance(10_000);
+  await untilPlaced(hosts, 'tenant', PIN);
+  await expectPlan(hosts, 'tenant', 'saved', PIN);
+});
+
+test('after one of the voters has been removed, the remaining ones must be given', async () => {
+  const { hosts, restore } = await pinned();
+  await hosts.settle(hosts.host('a').members.remove('e'));
+  hosts.kill('e');
+  await expect(restore()).rejects.toMatchObject(errorWith('UNKNOWN_MEMBER', /"e"/));
+  await restore({ voters: ['c', 'd'] });
+  await untilPlaced(hosts, 'tenant', ['c', 'd']);
+  await expectPlan(hosts, 'tenant', 'saved', ['c', 'd']);
+});
+
+test('restoreAll() keeps the voters that a group was given after the backup', async () => {
+  const hosts = await Hosts.start({}, FIVE_HOSTS);
+  await write(hosts, 'a', 'everywhere', 'saved');
+  await write(hosts, 'a', 'moved', 'saved', { voters: ['a', 'b'] });
+  const { directory } = await backUp(hosts, 'a');
+  const restored = ['everywhere', 'moved'];
+  for (const name of restored) {
+    await hosts.settle(hosts.host('a').move(name, { voters: PIN }));
+    await untilPlaced(hosts, name, PIN);
+  }
+  expect(await restoreAll(hosts, 'a', directory, { replace: true })).toMatchObject({ restored, unpinned: [] });
+  for (const name of restored) await untilPlaced(hosts, name, PIN);
+});
+
+test.each([{ voters: ['a', 'b', 'c'] }, { voters: ['c'] }, { voters: FIVE_HOSTS }, { copies: 3 }])(
+  'a restore with %j is refused, and succeeds after remove()',
+  async (placement) => {
+    const { hosts, restore } = await pinned();
+    await expect(restore(placement)).rejects.toMatchObject(errorWith('UNSAFE_CHANGE', /c, d, e.*remove\(\)/));
+    await expectPlan(hosts, 'tenant', 'live', PIN);
+    await hosts.settle(hosts.host('a').remove('tenant'));
+    expect(await outcomeOf(restore(placement))).toBe('ok');
+  },
+);
+
+test('a restore is refused while the group is moving to its voters', async () => {
+  const gate = new StartGate();
+  const { hosts, restore } = await pinned({ start: gate.start });
+  gate.hold('b');
+  await hosts.settle(hosts.host('a').move('tenant', { voters: ['b'] }));
+  await expect(restore()).rejects.toMatchObject(errorWith('UNSAFE_CHANGE', /still moving/));
+  gate.release('b');
+  await untilPlaced(hosts, 'tenant', ['b']);
+  expect(await outcomeOf(restore())).toBe('ok');
+});
+
+test('a restore is refused if the group is moved while the backup is written', async () => {
+  const { hosts, restore } = await pinned();
+  beforeCommand('reserve', () => hosts.host('a').move('tenant', { voters: ['b'] }));
+  expect(await outcomeOf(restore())).toBe('UNSAFE_CHANGE');
+});
+
+test('with force, a group whose majority is lost is restored on other voters', async () => {
+  const { hosts, restore } = await pinned();
+  for (const id of 'de') hosts.kill(id);
+  await hosts.clock.advance(FAILOVER_MS);
+  await expect(restore({ force: true })).rejects.toMatchObject(errorWith('UNSAFE_CHANGE', /give other voters/));
+  await restore({ force: true, voters: ['a', 'b', 'c'] });
+  await expectPlan(hosts, 'tenant', 'saved');
+});
+
+test('mutant: on other voters, the old group acknowledges a write after the restore', async () => {
+  vi.spyOn(GroupRestores.prototype, 'findPinRefusal').mockResolvedValue(undefined);
+  const { hosts, restore } = await pinned();
+  await hosts.handTo('d', 'tenant');
+  const old = hosts.host('d').peek('tenant');
+  beforeCommand('stage', () => {
+    for (const id of 'de') hosts.cut('a', id);
+  });
+  await restore({ voters: ['a', 'b', 'c'] });
+  await hosts.settle(old.set('plan', 'acknowledged'));
+  await expectPlan(hosts, 'tenant', 'saved', ['a']);
+});
+
+test('with the same two links down, a restore on the same voters fails and loses nothing', async () => {
+  const { hosts, restore } = await pinned();
+  beforeCommand('stage', () => {
+    for (const id of 'de') hosts.cut('a', id);
+  });
+  expect(await outcomeOf(restore())).toBe('UNSAFE_CHANGE');
+  await expectPlan(hosts, 'tenant', 'live', ['c']);
+});
