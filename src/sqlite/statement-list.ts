@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import { GraftError } from '../base/errors.js';
+import { isInvalidDate } from '../replica/machine/json-codec.js';
 import { asListResults } from '../replica/machine/persistent/managed-database.js';
 import { describeRefused, tagOf } from '../replica/state-machine.js';
 import type { SqlExecutor } from './statements.js';
@@ -72,6 +73,10 @@ function toStoredValue(given: unknown, at: number): StoredValue {
   if (typeof given === 'bigint') return ['integer', String(given)];
   // As in a single statement, a Date becomes its ISO text, and undefined becomes NULL.
   const value = (hasToJson(given) ? given.toJSON() : given) ?? null;
+  if (Number.isNaN(value) || (value === null && isInvalidDate(given))) {
+    const text = `a parameter of command[${at}] is ${value === null ? 'an invalid date' : 'NaN'}`;
+    throw new GraftError('INVALID_VALUE', `${text}, which would be stored as NULL: give a valid value, or null`);
+  }
   if (value === null || typeof value === 'string') return value;
   if (typeof value === 'number') return Number.isFinite(value) ? value : ['real', String(value)];
   const text = `a parameter of command[${at}] is ${describeRefused(value)}`;

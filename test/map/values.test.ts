@@ -8,12 +8,14 @@ test('a value that JSON does not keep is refused, and the key stays as it was', 
   const [map] = await world.start();
   if (map === undefined) throw new Error('there is no map');
   await world.settled(map.set('key', 'kept'));
-  const refused = [() => 1, Symbol('text'), Number.NaN, new Date(Number.NaN), { toJSON: () => undefined }];
+  const refused = [() => 1, Symbol('text'), Number.NaN, { toJSON: () => undefined }];
   for (const value of refused) {
     const error = { code: 'INVALID_OPTION', message: expect.stringMatching(/: give one that JSON keeps$/) };
     await expect(world.settled(map.set('key', value))).rejects.toMatchObject(error);
     await expect(world.settled(map.update('key', () => value))).rejects.toMatchObject(error);
   }
+  for (const value of [new Date(Number.NaN), { until: new Date(Number.NaN) }])
+    await expect(world.settled(map.set('key', value))).rejects.toMatchObject({ code: 'INVALID_VALUE' });
   expect(await world.settled(map.get('key'))).toBe('kept');
 });
 

@@ -25,6 +25,17 @@ class Money {
   }
 }
 class Euros extends Money {}
+class Price {
+  readonly #cents = 5;
+  format() {
+    return `${this.#cents} cents`;
+  }
+}
+/** An invalid date of Luxon, Day.js or Moment. */
+const invalidDateTime = new (class DateTime {
+  toJSON = () => null;
+  valueOf = () => Number.NaN;
+})();
 const cycle = { self: undefined };
 cycle.self = cycle;
 
@@ -47,6 +58,13 @@ test.each([
   [{ keys: [1].values() }, 'command.keys'],
   [{ price: new Money() }, 'class Money'],
   [{ price: new Euros() }, 'class Euros'],
+  [{ price: new Price() }, 'command.price is an object of the class Price: JSON would store {}'],
+  [new Tick(), 'command is an object of the class Tick'],
+  [{ until: new Date('31/12/2030') }, 'command.until is an object of the class Date: it is an invalid date'],
+  [new Date(Number.NaN), 'command is an object of the class Date'],
+  [runInNewContext('[new Date(NaN)]'), 'command[0] is an object of the class Date'],
+  [{ until: invalidDateTime }, 'command.until is an object of the class DateTime'],
+  [{ vector: Float32Array.of(1, Number.NaN) }, 'command.vector[1] is NaN'],
   [{ query: new URLSearchParams('a=1') }, 'class URLSearchParams'],
 ])('command %# would lose content, and is refused', (command, text) => {
   const error = expect.objectContaining({ code: 'INVALID_VALUE', message: expect.stringContaining(text) });
@@ -81,7 +99,9 @@ test.each([
   [{ at: new Date(0) }, { at: '1970-01-01T00:00:00.000Z' }],
   [{ bytes: Uint8Array.of(7) }, { bytes: { 0: 7 } }],
   [Buffer.of(7), { type: 'Buffer', data: [7] }],
-  [new Tick(), {}],
+  [{ none: { toJSON: () => null } }, { none: null }],
+  [Object.create(Object.create(null)), {}],
+  [Float32Array.of(0.5), { 0: 0.5 }],
   [{ error: new Error('why') }, { error: {} }],
   [{ error: new DOMException('why') }, { error: {} }],
   [{ error: Object.assign(new Error('why'), { headers: new Map() }) }, { error: { headers: {} } }],

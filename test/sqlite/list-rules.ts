@@ -23,7 +23,7 @@ export const LIST_RULES: readonly Rule[] = [
     async check({ create, start, SqliteStateMachine }) {
       const replica = await start('a', create('a', OPTIONS, SqliteStateMachine), ALONE);
       const returning = { sql: 'INSERT INTO numbers VALUES (?, ?) RETURNING *', params: [2n ** 60n, new Date(0)] };
-      const list = [[insert(1)], returning, ['SELECT ? AS a, ? AS b, ? AS c', [7n, undefined], Number.NaN]];
+      const list = [[insert(1)], returning, ['SELECT ? AS a, ? AS b, ? AS c', [7n, undefined], null]];
       expect(await replica.propose(list)).toEqual([
         1,
         [{ value: 2n ** 60n, padding: '1970-01-01T00:00:00.000Z' }],
@@ -34,7 +34,11 @@ export const LIST_RULES: readonly Rule[] = [
         await expect(replica.propose([[insert(2)], wrong])).rejects.toThrow(/UNIQUE|rejected|too big|Too few/);
       }
       const { lastIndex } = replica.status().replica;
-      const values = [true, new Map(), { a: [1] }, () => 1].map((value) => ['SELECT ?', value]);
+      const nulls = [Number.NaN, new Date(Number.NaN)].flatMap((value) => [value, [value], { a: value }]);
+      const values = [true, new Map(), { a: [1] }, () => 1, ...nulls].map((value) => ['SELECT ?', value]);
+      await expect(replica.propose(['UPDATE numbers SET padding = ?', new Date(Number.NaN)])).rejects.toThrow(
+        'invalid date',
+      );
       for (const malformed of [null, 'SELECT 1', [], { sql: 'SELECT ?', params: 1 }, ...values]) {
         const error = { code: 'INVALID_VALUE', message: expect.stringContaining('command[1]') };
         await expect(replica.propose([[insert(2)], malformed])).rejects.toMatchObject(error);
@@ -52,6 +56,10 @@ export const LIST_RULES: readonly Rule[] = [
       expect(String(codec.encode(list))).toBe(STORED_LIST);
       const [results] = (await filled('a', 1)).outcomes(codec.decode(Buffer.from(STORED_LIST)));
       expect(results).toEqual([[[...values, 0.5]]]);
+      // Up to release 2.0, NaN was proposed.
+      const withNaN = Buffer.from(STORED_LIST.replace('-Infinity', 'NaN'));
+      const [replayed] = (await filled('c', 1)).outcomes(codec.decode(withNaN));
+      expect(replayed).toEqual([[[...values.with(2, null), 0.5]]]);
     },
   },
   {
