@@ -246,7 +246,6 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       peerVersions: new HostVersions(() => this.facts.isUpgraded),
       disk,
       deleteDatabase: settings.deleteDatabase,
-      deletesById: settings.deletesById,
       usedMachines: new WeakSet(),
       // The catalogue watches the event loop for all groups.
       options: { ...forGroups, clock: withoutDelayWatch(clock) },

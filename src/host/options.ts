@@ -142,8 +142,6 @@ export interface HostSettings {
   readonly catalogue: CatalogueSettings;
   readonly storage: HostStorage;
   readonly deleteDatabase: HostOptions['deleteDatabase'];
-  /** False if `deleteDatabase` may choose its path by anything but the id. */
-  readonly deletesById: boolean;
   readonly maxGroups: number;
   readonly balance: boolean;
   readonly copies: number | undefined;
@@ -244,8 +242,7 @@ export function parseHostOptions(options: HostOptions & ServeOptions<never>, mac
   const shared = storage ?? new DirectoryHostStorage({ directory: directory ?? '', owner });
   const catalogue = { ...parsed, ...foundingOf(options, shared) };
   const deleteDatabase = unbound && bindContext(unbound);
-  const deletion = { deleteDatabase, deletesById: unbound === undefined || unbound.length === 1 };
-  return { catalogue, storage: shared, ...deletion, maxGroups, balance, copies, zone, repairAfterMs, forGroups };
+  return { catalogue, storage: shared, deleteDatabase, maxGroups, balance, copies, zone, repairAfterMs, forGroups };
 }
 
 /** Control characters and unpaired surrogates. */

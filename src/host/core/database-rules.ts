@@ -2,12 +2,8 @@
 export interface DatabaseFacts {
   /** Whether the folder has the copy's id in its path. Undefined for a user's own machine, and before `start` was called. */
   readonly hasIdInPath: boolean | undefined;
-  /** Whether `deleteDatabase` takes only the id, which no two copies share. */
-  readonly deletesById: boolean;
   /** Whether any copy of this host has found another log's database, or has a folder without its id. */
   readonly hasSeenSharing: boolean;
-  /** Whether the copy has never run and has a rival. That is all that a crash leaves of its refusal of the rival's database. */
-  readonly mayHaveRefused?: boolean;
 }
 
 /** What suggests, without reading it, that the database at a copy's path is its own. */
@@ -29,8 +25,8 @@ export type DatabaseOwnership = 'own' | 'empty' | 'foreign' | 'unknown';
  */
 export class DatabaseRules {
   /** If so, no copy opens that path during a deletion, and each attempt reads the bookmark unless {@link maySkipCheck}. */
-  mayBeShared({ hasIdInPath, deletesById, hasSeenSharing, mayHaveRefused }: DatabaseFacts): boolean {
-    return hasIdInPath !== true && (hasSeenSharing || mayHaveRefused || !deletesById);
+  mayBeShared({ hasIdInPath }: DatabaseFacts): boolean {
+    return hasIdInPath !== true;
   }
 
   /** The check calls the application's `open` or `start`, which an ordinary removal should not. */

@@ -30,7 +30,6 @@ export interface GroupDatabaseDeps {
   readonly catalogue: Catalogue;
   readonly reconciler: Reconciler;
   readonly deleteDatabase?: ((id: string, name: string) => unknown) | undefined;
-  readonly deletesById: boolean;
   report(name: string, error: GraftError): void;
 }
 
@@ -97,8 +96,7 @@ export class GroupDatabases {
       report(name, new GraftError('LOG_CORRUPT', text));
       return;
     }
-    const facts = { ...this.#factsOf(copy), mayHaveRefused: !hasRun && this.#hasRival(copy) };
-    if (!this.#rules.mayBeShared(facts)) return await this.#callDelete(copy, id);
+    if (!this.#mayBeShared(copy)) return await this.#callDelete(copy, id);
     await this.exclusively(foldName(name), () => this.#checkAndDelete(copy, id, hasRun));
   }
 
@@ -147,8 +145,7 @@ export class GroupDatabases {
   }
 
   #factsOf(copy: DatabaseCopy): DatabaseFacts {
-    const hasIdInPath = this.#locations.get(copy)?.hasId;
-    return { hasIdInPath, deletesById: this.#deps.deletesById, hasSeenSharing: this.#hasSeenSharing };
+    return { hasIdInPath: this.#locations.get(copy)?.hasId, hasSeenSharing: this.#hasSeenSharing };
   }
 
   #locate(copy: DatabaseCopy, location: DatabaseLocation | undefined): void {

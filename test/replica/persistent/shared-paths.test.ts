@@ -99,7 +99,7 @@ const HAZARDS = [
   {
     title: 'a copy whose name the application looks up by its id',
     wrapDelete: (deleteDatabase) => (id) => deleteDatabase(id, 'acme'),
-    mutant: () => mutate(DatabaseRules, 'mayBeShared', ({ deletesById }) => !deletesById),
+    mutant: withoutCheck,
     run: (tenants) => tenants.hosts.settle(tenants.restore().catch(ignore)),
   },
   {
@@ -179,6 +179,18 @@ const HAZARDS = [
   },
   {
     title: 'a replaced copy whose database was moved away',
+    mutant: withoutCheck,
+    async run(tenants) {
+      moveDatabasesAway(tenants);
+      await tenants.hosts.settle(tenants.restore());
+    },
+  },
+  {
+    title: 'a copy whose name has a default value',
+    wrapDelete:
+      (deleteDatabase) =>
+      (id, name = 'acme') =>
+        deleteDatabase(id, name),
     mutant: withoutCheck,
     async run(tenants) {
       moveDatabasesAway(tenants);

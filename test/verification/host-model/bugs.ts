@@ -630,19 +630,6 @@ export const HOST_BUGS: readonly HostBug[] = [
     },
   },
   {
-    name: 'forgets-refused-database',
-    rule: 'G24',
-    configuration: 'hosts-shared-paths',
-    breaks: INVARIANTS.otherDatabaseKept,
-    mutation: {
-      DatabaseRules: class extends DatabaseRules {
-        override mayBeShared(facts: DatabaseFacts): boolean {
-          return super.mayBeShared({ ...facts, mayHaveRefused: false });
-        }
-      },
-    },
-  },
-  {
     name: 'trusts-database-that-was-open',
     rule: 'G24',
     configuration: 'hosts-shared-paths',

@@ -8,12 +8,10 @@ import { INVARIANTS, type Situation } from './properties.js';
 import { required } from './state.js';
 
 const PROGRAMS = [true, false].flatMap((isSqlite) => [
-  { isSqlite, hasId: false, deletesById: false },
-  { isSqlite, hasId: false, deletesById: false, hasHiddenRivals: true },
-  { isSqlite, hasId: false, deletesById: false, hasOtherFolders: true },
-  { isSqlite, hasId: false, deletesById: true },
-  { isSqlite, hasId: true, deletesById: false },
-  { isSqlite, hasId: true, deletesById: true },
+  { isSqlite, hasId: false },
+  { isSqlite, hasId: false, hasHiddenRivals: true },
+  { isSqlite, hasId: false, hasOtherFolders: true },
+  { isSqlite, hasId: true },
 ]);
 
 interface Copy {
@@ -45,8 +43,7 @@ interface Choice {
  * What `GroupDatabases` does around the real `DatabaseRules`. Any stopped copy may start or be deleted at any time, which covers
  * every reason for a deletion, and a group that is moved back after a crash. Copies at one path share a lock.
  * With `hasHiddenRivals`, the host cannot tell which copies share a path. The model then assumes that none takes over the path of
- * another that has run, which is the limit stated in rule G24. It assumes the same if `deleteDatabase` looks up the name by the
- * id, and also that openings and deletions do not overlap then.
+ * another that has run, which is the limit stated in rule G24.
  * With `hasOtherFolders`, further groups have their ids in their folders.
  */
 export class DatabasePaths implements Explorable {
@@ -126,7 +123,7 @@ export class DatabasePaths implements Explorable {
   }
 
   #choicesOf({ program, copies, owners, hasSeenSharing, haveRun, wereOpen }: State, number: number): readonly Choice[] {
-    const { isSqlite, hasId, deletesById, hasHiddenRivals, hasOtherFolders } = required(program);
+    const { isSqlite, hasId, hasHiddenRivals, hasOtherFolders } = required(program);
     const path = hasId ? number : 0;
     const others = hasId ? [] : copies.filter((_, other) => other !== number);
     const found = owners[path] === null ? 'empty' : owners[path] === number ? 'own' : 'foreign';
@@ -136,23 +133,14 @@ export class DatabasePaths implements Explorable {
     const isObserved = hasSeenIdInPath || (wereOpen & bit) !== 0;
     const hasRival = hasOtherRun && !hasHiddenRivals;
     const claim = { hasRun: (haveRun & bit) !== 0, hasRival, isObserved };
-    const mayHaveRefused = !claim.hasRun && claim.hasRival;
     // Only mutants read `hasSeenIdInPath`.
-    const facts = {
-      hasIdInPath: isSqlite ? hasId : undefined,
-      deletesById,
-      hasSeenIdInPath,
-      hasSeenSharing,
-      mayHaveRefused,
-    };
+    const facts = { hasIdInPath: isSqlite ? hasId : undefined, hasSeenIdInPath, hasSeenSharing };
     const mayBeShared = this.#rules.mayBeShared(facts);
-    const looksUpName = deletesById && !hasId;
-    const isSerial = mayBeShared || looksUpName;
     const step = (text: string, phase: Copy['phase'], effect?: Choice['run']): Choice => ({
       text: `copy ${number} ${text}`,
       outcome: PROGRESS,
       run(next) {
-        next.copies[number] = { phase, holdsLock: isSerial && (phase === 'filling' || phase === 'approved') };
+        next.copies[number] = { phase, holdsLock: mayBeShared && (phase === 'filling' || phase === 'approved') };
         if (phase === 'running') next.wereOpen |= bit;
         else if (phase !== 'stopped') next.wereOpen &= ~bit;
         effect?.(next);
@@ -176,13 +164,13 @@ export class DatabasePaths implements Explorable {
     };
     switch (required(copies[number]).phase) {
       case 'stopped': {
-        if (isSerial && others.some(({ holdsLock }) => holdsLock)) return [];
+        if (mayBeShared && others.some(({ holdsLock }) => holdsLock)) return [];
         const phase = ({ empty: 'filling', own: 'running', foreign: 'stopped' } as const)[found];
         const open = step(`opens the database (${found})`, phase, (next) => {
           next.hasSeenSharing ||= found === 'foreign' || (isSqlite && !hasId);
         });
         const skips = this.#rules.maySkipCheck(facts, claim) ? [step('skips the check', 'approved')] : [];
-        const isTakeover = (hasHiddenRivals || looksUpName) && hasOtherRun && found === 'empty';
+        const isTakeover = hasHiddenRivals && hasOtherRun && found === 'empty';
         return [...(isTakeover ? [] : [open]), ...skips, check(found), check('unknown')];
       }
       case 'filling':
