@@ -31,9 +31,8 @@ const DOWN_SECTION = /^[ \t]*--[ \t]*(migrate:down\b|\+(goose|migrate) down\b|do
 /** Every attempt blocks all replicas, so a migration that has failed is not proposed again for each call. */
 const BACKOFF = { minMs: 10_000, durations: 10 } as const;
 const CORRECT_IT = 'Add the missing semicolon, or correct the statement, but only for databases that have not run it';
-const CORRECT_OR_REPAIR = `${CORRECT_IT}. If one has, append a migration that makes up for it instead`;
-const REPAIR_SCHEMA =
-  'It has run when the database was created, so leave it as it is, and put what was skipped into `migrations`';
+/** The comment by which a migration says that an earlier script has been made up for. */
+const REPAIRS = /--[ \t]*repairs[ \t]+(schema\b|migrations\[\d+\])/g;
 
 /** The migrations of this instance. */
 export class MigrationList {
@@ -57,13 +56,18 @@ export class MigrationList {
     throw new GraftError('INVALID_OPTION', `migrations[${at}] has a "down" section, which would run too: cut it off`);
   }
 
-  /** Whether `schema` skips a statement, and has no migration that could make up for it. */
+  /** Whether `schema` skips a statement, and no migration repairs it. */
   get hasFaultySchema(): boolean {
     return this.#schemaFault !== undefined;
   }
 
   get #schemaFault(): ScriptStatement | undefined {
-    return this.all.length === 0 ? lostStatements(this.#driver, this.#schema, SKIPPED_IN_SCHEMA)[0] : undefined;
+    const [lost] = lostStatements(this.#driver, this.#schema, SKIPPED_IN_SCHEMA);
+    return lost && !this.#isRepaired('schema', -1) ? lost : undefined;
+  }
+
+  #isRepaired(name: string, position: number): boolean {
+    return this.all.slice(position + 1).some(({ sql }) => sql.matchAll(REPAIRS).some((match) => match[1] === name));
   }
 
   /**
@@ -83,13 +87,13 @@ export class MigrationList {
   #assertSchemaComplete(commandIndex: number | undefined): void {
     const lost = commandIndex === 0 ? this.#schemaFault : undefined;
     if (lost === undefined) return;
-    throw invalidScript('schema', lost, `and was skipped up to the next semicolon. ${REPAIR_SCHEMA}`);
+    throw invalidScript('schema', lost, `and was skipped up to the next semicolon. ${repairAdvice('schema')}`);
   }
 
   /**
    * Refuses before the proposal, since a script in the log must always be applied alike. A script that other tenants have
    * applied cannot be corrected, but only be followed by a repair, which may be any SQL. So a database that has no data to
-   * lose accepts such a script unless it is the last.
+   * lose accepts such a script if a later one says that it is repaired.
    */
   #assertNothingSkipped(db: NativeDatabase, missing: readonly Migration[]): void {
     for (const { position, sql } of missing) {
@@ -98,23 +102,23 @@ export class MigrationList {
       const name = `migrations[${position}]`;
       if (!this.isDatabaseNew && hasRows(db))
         throw invalidScript(name, lost, `so the script was not applied. ${CORRECT_IT}`);
-      if (position === this.all.length - 1)
-        throw invalidScript(name, lost, `so the script was not applied. ${CORRECT_OR_REPAIR}`);
+      if (!this.#isRepaired(name, position))
+        throw invalidScript(name, lost, `so the script was not applied. ${repairAdvice(name)}`);
     }
   }
 
-  /** Only warns, since a database may have run these scripts already, and a later one may be their repair. */
+  /** Only warns, since a database may have run these scripts already. */
   checkScripts(checked: Set<string>): void {
-    const check = (name: string, sql: string, skipped: readonly RegExp[], advice: string): void => {
+    const check = (name: string, { position, sql }: Migration, skipped: readonly RegExp[]): void => {
       if (checked.has(sql)) return;
       if (checked.size >= MAX_CHECKED_SCRIPTS) checked.clear();
       checked.add(sql);
+      const consequence = `and is skipped up to the next semicolon when the script runs. ${repairAdvice(name)}`;
       for (const lost of lostStatements(this.#driver, sql, skipped))
-        warn(invalidScript(name, lost, `and is skipped up to the next semicolon when the script runs. ${advice}`));
+        if (!this.#isRepaired(name, position)) warn(invalidScript(name, lost, consequence));
     };
-    check('schema', this.#schema, SKIPPED_IN_SCHEMA, REPAIR_SCHEMA);
-    for (const { position, sql } of this.all)
-      check(`migrations[${position}]`, sql, SKIPPED_IN_MIGRATIONS, CORRECT_OR_REPAIR);
+    check('schema', { position: -1, sql: this.#schema }, SKIPPED_IN_SCHEMA);
+    for (const migration of this.all) check(`migrations[${migration.position}]`, migration, SKIPPED_IN_MIGRATIONS);
   }
 
   /** Applies a migration from the log, whichever instance has proposed it. If `before` throws, the migration fails. */
@@ -214,6 +218,14 @@ function lostStatements(driver: SqliteDriver, script: string, skipped: readonly 
   });
   scratch.close();
   return invalid;
+}
+
+function repairAdvice(name: string): string {
+  const when =
+    name === 'schema'
+      ? 'It has run when the database was created, so leave it as it is, and'
+      : `${CORRECT_IT}. If one has,`;
+  return `${when} append a migration with the comment "-- repairs ${name}", and with what was skipped unless a later script has that already`;
 }
 
 function invalidScript(name: string, { outline }: ScriptStatement, consequence: string): GraftError {

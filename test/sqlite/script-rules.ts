@@ -20,6 +20,8 @@ const [BROKEN, CORRECT] = [archiving('BEGIN TRANSACTION'), archiving('BEGIN TRAN
 const allValues = (replica) =>
   replica.read((db) => db.sql('SELECT value FROM numbers UNION ALL SELECT * FROM archive').pluck().all());
 
+const REPAIRS_BROKEN = `-- repairs migrations[1]\n${CORRECT}`;
+
 const USERS = 'CREATE TABLE users (email)';
 const INDEX = 'CREATE UNIQUE INDEX emails ON users (email);';
 const SWALLOWS_INDEX = `BEGIN\n${INDEX}\nCOMMIT;`;
@@ -48,7 +50,7 @@ function unchecked(machine, { migrations }) {
 const NEW_DATABASE_RULES: readonly Rule[] = [
   {
     title: 'a new database refuses a last migration that would skip a statement, and applies none of the list',
-    mutants: [['position === this.all.length - 1', 'false']],
+    mutants: [['if (!this.#isRepaired(name, position))', 'if (false)']],
     async check({ create, start, reports }) {
       for (const _restart of [1, 2]) {
         await using replica = await start('a', create('a', FAULTY[0].scripts), ALONE);
@@ -62,8 +64,7 @@ const NEW_DATABASE_RULES: readonly Rule[] = [
     },
   },
   {
-    title:
-      'a schema that has skipped a statement gets no first command, also after a restart, until a migration follows',
+    title: 'a schema that has skipped a statement gets no first command, also after a restart, until a repair follows',
     mutants: [['this.#assertSchemaComplete(commandIndex);', '']],
     async check({ create, start }) {
       const { scripts } = FAULTY[1];
@@ -71,7 +72,11 @@ const NEW_DATABASE_RULES: readonly Rule[] = [
         await using replica = await start('a', create('a', scripts), ALONE);
         expect(await addUser(replica).catch((error) => error)).toMatchObject(refusalOf('schema'));
       }
-      const repaired = await start('a', create('a', { ...scripts, migrations: [INDEX] }), ALONE);
+      const repaired = await start(
+        'a',
+        create('a', { ...scripts, migrations: [`-- repairs schema\n${INDEX}`] }),
+        ALONE,
+      );
       await addUser(repaired);
       await expect(addUser(repaired)).rejects.toThrow('UNIQUE');
     },
@@ -98,6 +103,39 @@ const NEW_DATABASE_RULES: readonly Rule[] = [
     },
   },
   ...FAULTY.flatMap(({ name, scripts }): Rule[] => [
+    {
+      title: `a new database refuses such a script as ${name} until a later one says that it is repaired`,
+      mutants: [],
+      async check({ create, start }) {
+        const startWith = (...later) =>
+          start('a', create('a', { ...scripts, migrations: [...scripts.migrations, ...later] }), ALONE);
+        for (const later of [
+          'CREATE TABLE orders (item)',
+          REPAIR,
+          '-- repairs migrations[0]',
+          '-- repairs schema_log',
+        ]) {
+          await using replica = await startWith(later);
+          const error = await addUser(replica).catch((error) => error);
+          expect(error, later).toMatchObject(refusalOf(name));
+          expect(error.message).toContain(`"-- repairs ${name}"`);
+        }
+        const repaired = await startWith(REPAIR, `-- repairs ${name}`);
+        await addUser(repaired);
+        await expect(addUser(repaired)).rejects.toThrow('UNIQUE');
+      },
+    },
+    {
+      title: `a database that has run such a script as ${name} takes later migrations without that comment`,
+      mutants: [],
+      async check({ create, start }) {
+        await using first = await start('a', unchecked(create('a', scripts), scripts), ALONE);
+        await addUser(first);
+        await first.close();
+        const later = await start('a', create('a', { ...scripts, migrations: [...scripts.migrations, REPAIR] }), ALONE);
+        await expect(addUser(later)).rejects.toThrow('UNIQUE');
+      },
+    },
     {
       title: `a database that has run such a script as ${name} opens, and is replayed, refilled and restored alike`,
       mutants: [],
@@ -150,7 +188,7 @@ const NEW_DATABASE_RULES: readonly Rule[] = [
         await expect(addUser(await faulty.open('refused'))).rejects.toMatchObject(refusalOf(name));
         await faulty.close();
 
-        const migrations = [...scripts.migrations, REPAIR];
+        const migrations = [...scripts.migrations, `${REPAIR}; -- repairs ${name}`];
         await using repaired = await deploy(() => create(undefined, { ...scripts, migrations }));
         for (const tenant of ['refused', 'new']) await addUser(await repaired.open(tenant));
         for (const tenant of ['old', 'refused', 'new']) {
@@ -202,13 +240,12 @@ export const SCRIPT_RULES: readonly Rule[] = [
         [1],
       ]);
       // Another instance is migrating this new database, or has been interrupted.
-      expect(await missingAfter([TABLES, BROKEN, CORRECT], [created])).toEqual([2, [1]]);
-      expect(await missingAfter([NUMBERS, BROKEN, CORRECT], [migration(0, NUMBERS)], { restarts: true })).toEqual([
-        2,
-        [],
-      ]);
+      expect(await missingAfter([TABLES, BROKEN, REPAIRS_BROKEN], [created])).toEqual([2, [1]]);
+      expect(
+        await missingAfter([NUMBERS, BROKEN, REPAIRS_BROKEN], [migration(0, NUMBERS)], { restarts: true }),
+      ).toEqual([2, []]);
       // A later migration cannot bring back the rows that the script deletes.
-      await expect(missingAfter([TABLES, BROKEN, CORRECT], [created, written])).rejects.toThrow('semicolon');
+      await expect(missingAfter([TABLES, BROKEN, REPAIRS_BROKEN], [created, written])).rejects.toThrow('semicolon');
       const onData = (begin) => missingAfter([TABLES, archiving(begin)], [created, written]);
       for (const begin of [
         'BEGIN TRAN;',
@@ -229,12 +266,12 @@ export const SCRIPT_RULES: readonly Rule[] = [
         await expect(onData(begin), begin).rejects.toThrow('semicolon');
       const unreadable = `${NUMBERS}; CREATE VIRTUAL TABLE words USING fts5(text, content='', columnsize=0)`;
       await expect(
-        missingAfter([unreadable, BROKEN, CORRECT], [migration(0, unreadable)], { restarts: true }),
+        missingAfter([unreadable, BROKEN, REPAIRS_BROKEN], [migration(0, unreadable)], { restarts: true }),
       ).rejects.toThrow('semicolon');
     },
   },
   {
-    title: 'a host with such scripts and a later migration creates tenants, and warns once about each script',
+    title: 'a host warns once about each such script, and creates tenants without a warning once they are repaired',
     mutants: [],
     async check({ create, folder }) {
       const warnings = recordWarnings();
@@ -242,19 +279,27 @@ export const SCRIPT_RULES: readonly Rule[] = [
         schema: 'PRAGMA cache_size = -2000 CREATE TABLE lost (x);',
         migrations: [TABLES, BROKEN, CORRECT, 'BEGIN TRAN; COMMIT;'],
       };
-      await using host = await ReplicaHost.start({
-        deleteDatabase: () => {},
-        ...{
-          id: 'a',
-          cluster: { name: 'sql', ...ALONE },
-          initialClusterState: 'new',
-          directory: join(folder, 'host'),
-          timeoutMs: 30_000,
-        },
-        rpc: new MockRpcDriver(new MemoryNetwork()),
-        start: (options) => Replica.start({ ...options, machine: create(undefined, scripts) }),
-      });
-      for (const name of ['ada', 'bob']) expect(await allValues(await host.open(name))).toEqual([1]);
+      const deploy = (...later) => {
+        const repaired = { ...scripts, migrations: [...scripts.migrations, ...later] };
+        return ReplicaHost.start({
+          deleteDatabase: () => {},
+          ...{
+            id: 'a',
+            cluster: { name: 'sql', ...ALONE },
+            initialClusterState: 'new',
+            directory: join(folder, 'host'),
+            timeoutMs: 30_000,
+          },
+          rpc: new MockRpcDriver(new MemoryNetwork()),
+          handler: { asyncError: () => undefined },
+          start: (options) => Replica.start({ ...options, machine: create(undefined, repaired) }),
+        });
+      };
+      await using faulty = await deploy();
+      for (const name of ['ada', 'bob']) await expect(allValues(await faulty.open(name))).rejects.toThrow('semicolon');
+      await faulty.close();
+      await using host = await deploy('-- repairs schema\n-- repairs migrations[1]');
+      for (const name of ['ada', 'eve']) expect(await allValues(await host.open(name))).toEqual([1]);
       expect((await warnings()).filter(({ code }) => code === 'INVALID_OPTION').map(({ message }) => message)).toEqual([
         expect.stringMatching(/^schema.*PRAGMA CACHE_SIZE.*leave it as it is/),
         expect.stringMatching(/^migrations\[1\].*BEGIN TRANSACTION INSERT/),
