@@ -1,6 +1,6 @@
 import type { GroupNumber } from '../../base/names.js';
 import type { Listing } from './catalogue-records.js';
-import { conditionOf, isBrokenGroup, isStuck } from './condition.js';
+import { conditionOf, isBrokenGroup, isStuck, SUSPICIOUS_STARTS } from './condition.js';
 import type { HostFacts } from './host-io.js';
 import { knownVoters } from './refusals.js';
 import { targetOf } from './target.js';
@@ -35,11 +35,20 @@ export class Readiness {
   isReady(): boolean {
     if (this.#awaited === undefined) this.update();
     if (this.#awaited === undefined || conditionOf(this.#facts, this.#facts.id) === 'diskFailed') return false;
+    let broken = 0;
     for (const [number, name] of this.#awaited) {
       const listing = this.#unfinished(number, name);
-      if (listing !== undefined && !this.#isHopeless(listing)) return false;
+      if (listing === undefined) continue;
+      if (!this.#isHopeless(listing)) return false;
+      broken += 1;
     }
-    return true;
+    // With `copies: 1`, a release that can start nothing makes every group look broken, and would roll through all hosts.
+    return broken < SUSPICIOUS_STARTS || this.#runsAnyGroup();
+  }
+
+  #runsAnyGroup(): boolean {
+    const facts = this.#facts;
+    return facts.catalogue.listings.values().some(({ number }) => facts.viewOf(number)?.isStarting === false);
   }
 
   /** Returns the group if this host should vote in it, and does not. */

@@ -242,6 +242,34 @@ describe('readiness', () => {
     expect(isReady(hosts, 'c')).toBe(false);
   });
 
+  test.each([
+    ['throws', broken],
+    ['hangs', never],
+  ])('a host that has the only copies halts a rollout if start() %s for all of them', async (_, start) => {
+    const hosts = await settled('a b c', 6, { copies: 1 });
+    hosts.kill('c');
+    await hosts.start('c', { start });
+    for (let second = 0; second < 40; second++) {
+      await hosts.clock.advance(1_000);
+      expect(isReady(hosts, 'c')).toBe(false);
+    }
+    hosts.kill('c');
+    await hosts.start('c');
+    await eventually(hosts, () => isReady(hosts, 'c'));
+  });
+
+  test.each([
+    ['its only group is broken', 1, ['g0']],
+    ['two groups are broken and one runs', 3, ['g0', 'g1']],
+  ])('a host becomes ready if %s', async (_, count, names) => {
+    const hosts = await settled('a', count, { copies: 1 });
+    const start = (options, name) => (names.includes(name) ? broken() : ReplicatedMap.start(options));
+    hosts.kill('a');
+    await hosts.start('a', { start });
+    await hosts.clock.advance(16_000);
+    expect(isReady(hosts, 'a')).toBe(true);
+  });
+
   test('the source of a stalled move is not ready without its copy', async () => {
     const hosts = await settled('a b c', 1);
     await hosts.start('d', { start: broken });
