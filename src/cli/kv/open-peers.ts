@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { MAX_TIMER_MS } from '../../base/instants.js';
 import type { RpcDriver } from '../../election/rpc-driver.js';
@@ -13,7 +14,7 @@ import type { FlagValues } from '../flags/flags.js';
 import { natsSource } from '../flags/nats-flags.js';
 
 const SHARED_CA =
-  '--client-ca and --tlsca have the same CA, so every client can use the peer port, and with --allow-admin take backups ' +
+  '--client-ca and --tlsca have the same CA, so every client can use the peer port without a token, and with --allow-admin take backups ' +
   'and change the members. Use another CA for clients, or give all nodes --secret-file too';
 
 /**
@@ -33,11 +34,8 @@ export async function openPeersWarning(
     `--${guard} protects only --serve: ${who} can join as a peer, and then read and write every key. ${advice}`;
   if (!(rpc instanceof NatsRpcDriver)) {
     if (flags.text('secret-file') !== undefined) return undefined;
-    const peerCaFile = flags.typed('tlsca');
-    if (peerCaFile !== undefined) {
-      const isShared = clientCa !== undefined && (await hasAnyOf(peerCaFile, clientCa).catch(() => false));
-      return isShared ? SHARED_CA : undefined;
-    }
+    if (flags.typed('tlsca') !== undefined)
+      return (await admitsClientsAsPeers(flags, clientCa)) ? SHARED_CA : undefined;
     return warning('any program on this machine', 'Give all nodes --secret-file, or --tlscert, --tlskey and --tlsca');
   }
   if (await needsLogin(call, rpc.serverInfo)) return undefined;
@@ -45,33 +43,61 @@ export async function openPeersWarning(
 }
 
 /**
- * Call it before the replica starts, since that serves backups at once. Like the start, it waits for a server.
+ * Call it before the replica starts, since that serves backups at once. Like the start, it may wait for a NATS server.
+ * @param clientCa the content of `--client-ca`.
  * @param warn told why no server accepts.
- * @throws UsageError if clients need credentials, while anybody could take a backup through a remote NATS server.
+ * @throws UsageError if a client's certificate would give it more access as a peer than it has as a client, or if clients need
+ *   credentials while anybody could take a backup through a remote NATS server.
  */
-export async function refuseOpenBackups(
+export async function refuseOpenPeers(
   call: CommandCall,
   rpc: RpcDriver,
+  clientCa: string | undefined,
   warn: (text: string) => void,
 ): Promise<void> {
-  const { flags, env, signal } = call;
+  const { flags, env } = call;
   const guard = guardOf(flags);
-  if (guard === undefined || !flags.switch('allow-admin') || !(rpc instanceof NatsRpcDriver)) return;
-  const source = await natsSource(flags, env, `graft kv ${flags.required('id')}`);
-  if (parseServers(await source()).addresses.every(({ host }) => isLoopback(host))) return;
-  const link = new NatsLink(source);
-  const attempt = new Attempt({ limitMs: MAX_TIMER_MS, expired: () => link.timeoutError(MAX_TIMER_MS), signal });
-  try {
-    const { connection } = await link.acquire(attempt, ({ message }) => warn(message));
-    if (await needsLogin(call, connection.info)) return;
-  } finally {
-    attempt.end();
-    await link.release();
+  if (guard === undefined) return;
+  // Without these, a client may read and write every key anyway, and a peer may do no more.
+  const limitsClients = guard === 'token-file' || flags.switch('allow-admin') || flags.switch('allow-step-down');
+  if (!(rpc instanceof NatsRpcDriver)) {
+    if (limitsClients && (await admitsClientsAsPeers(flags, clientCa))) throw new UsageError(SHARED_CA);
+    return;
   }
+  const source = await natsSource(flags, env, `graft kv ${flags.required('id')}`);
+  const options = await source();
+  const isRemote = !parseServers(options).addresses.every(({ host }) => isLoopback(host));
+  const servesRemoteBackups = isRemote && flags.switch('allow-admin');
+  // A server does not say which CAs it trusts, but it trusts the one of this node's certificate.
+  const sharesCa = limitsClients && (await isSignedBy(Object(options.tls).certFile, clientCa));
+  if (!servesRemoteBackups && !sharesCa) return;
+  const server = await readServerInfo(new NatsLink(source), call.signal, warn);
+  const { auth_required: hasUsers, tls_verify: needsCertificate } = Object(server);
+  if (sharesCa && needsCertificate && !hasUsers) {
+    throw new UsageError(
+      '--client-ca has signed --tlscert, and the NATS server needs no login besides such a certificate, so every client could act ' +
+        `as a peer. Use another CA for clients. Or: ${loginAdvice(flags)}`,
+    );
+  }
+  if (!servesRemoteBackups || (await needsLogin(call, server))) return;
   throw new UsageError(
     `--${guard} protects only --serve: the NATS server needs no login, so with --allow-admin anybody who reaches it ` +
       `could take a backup of every key. ${loginAdvice(flags)}`,
   );
+}
+
+async function readServerInfo(
+  link: NatsLink,
+  signal: AbortSignal,
+  warn: (text: string) => void,
+): Promise<NatsServerInfoLike | undefined> {
+  const attempt = new Attempt({ limitMs: MAX_TIMER_MS, expired: () => link.timeoutError(MAX_TIMER_MS), signal });
+  try {
+    return (await link.acquire(attempt, ({ message }) => warn(message))).connection.info;
+  } finally {
+    attempt.end();
+    await link.release();
+  }
 }
 
 /** The flag by which clients need credentials. */
@@ -89,13 +115,29 @@ async function needsLogin(call: CommandCall, server: NatsServerInfoLike | undefi
   return needsCertificate === true || (announcesLogin === true && (await hasLogin(call).catch(() => true)));
 }
 
-/** Whether `caFile` has one of the certificates in `pem`. */
-async function hasAnyOf(caFile: string, pem: string): Promise<boolean> {
-  // Reading a named pipe for a second time would block.
-  if (!(await stat(caFile)).isFile()) return false;
-  const certificatesIn = (text: string): string[] => text.replace(/\s/g, '').match(/BEGINCERTIFICATE-+[^-]+/g) ?? [];
-  const trusted = certificatesIn((await readCredentialFile('--tlsca', caFile)).text);
-  return certificatesIn(pem).some((certificate) => trusted.includes(certificate));
+/** A root signs itself, so this finds one that both files have, even if it was renewed in one of them. */
+async function admitsClientsAsPeers(flags: FlagValues, clientCa: string | undefined): Promise<boolean> {
+  return flags.text('secret-file') === undefined && (await isSignedBy(flags.typed('tlsca'), clientCa));
+}
+
+/** Whether a certificate in `ca` has signed one in `file`. */
+async function isSignedBy(file: string | undefined, ca: string | undefined): Promise<boolean> {
+  if (file === undefined || ca === undefined) return false;
+  try {
+    // A named pipe can be read only once.
+    if ((await stat(file).catch(() => undefined))?.isFile() === false) return false;
+    const { text } = await readCredentialFile('a certificate', file);
+    const [signed, signers] = [certificatesIn(text), certificatesIn(ca)];
+    return signed.some((certificate) => signers.some(({ publicKey }) => certificate.verify(publicKey)));
+  } catch {
+    // The driver explains what is wrong with the file.
+    return false;
+  }
+}
+
+function certificatesIn(pem: string): readonly X509Certificate[] {
+  const blocks = pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----[^-]+-----END [^-]+-----/g) ?? [];
+  return blocks.map((block) => new X509Certificate(block));
 }
 
 async function hasLogin({ flags, env }: CommandCall): Promise<boolean> {

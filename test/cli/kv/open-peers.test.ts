@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../../scripts/harness/ports.mjs';
 import { temporaryFiles } from '../../support/temporary-files.js';
+import { Authority } from '../../transport/http/certificates.js';
 import { graftHere } from '../graft-here.js';
 
 /** Starts a node, and stops it once it serves. `FILE` in the flags stands for a file with a secret. */
@@ -78,4 +79,56 @@ test.each([
 ])('a node starts with %s, the configuration "%s" and NATS at %s', async (flags, config, host) => {
   await using server = await NatsServer.start({ config });
   expect(await start(`${flags} --server nats://${host}:${server.port}`)).toMatchObject({ code: 0, hasDirectory: true });
+});
+
+describe('one CA for clients and peers', () => {
+  let pem: Record<string, Buffer>;
+  beforeAll(async () => {
+    await using ours = await Authority.create();
+    await using other = await Authority.create();
+    const [identity, foreign] = [await ours.issue(['localhost', 'a']), await other.certificate];
+    pem = { ...identity, foreign, both: Buffer.concat([foreign, identity.ca]) };
+  });
+
+  /** Returns a function that replaces `$ca` and the like with the path of that file. */
+  async function withPaths() {
+    const [write, paths] = [await temporaryFiles(), {}];
+    for (const [name, content] of Object.entries(pem)) paths[name] = await write(`${name}.pem`, content);
+    return (text: string) => text.replace(/\$(\w+)/g, (_, name) => paths[name]);
+  }
+
+  const TLS = '--tlscert $cert --tlskey $key --tlsca $ca --serve-cert $cert --serve-key $key';
+  const outcomeOf = (isRefused: boolean) =>
+    isRefused
+      ? { code: 2, stderr: expect.stringMatching(/--client-ca.*Use another CA/s), hasDirectory: false }
+      : { code: 0, hasDirectory: true };
+
+  test.each([
+    ['https', '--client-ca $ca --token-file FILE --allow-admin', true],
+    ['grpcs', '--client-ca $ca --token-file FILE --allow-admin', true],
+    ['https', '--client-ca $ca --token-file FILE', true],
+    ['https', '--client-ca $ca --allow-admin', true],
+    ['https', '--client-ca $ca --allow-step-down', true],
+    ['https', '--client-ca $both --allow-admin', true],
+    ['https', '--client-ca $ca', false],
+    ['https', '--client-ca $ca --token-file FILE --allow-admin --secret-file FILE', false],
+    ['https', '--client-ca $foreign --token-file FILE --allow-admin', false],
+  ])('over %s with %s, the start is refused: %s', async (scheme, flags, isRefused) => {
+    const line = `--peers a=${scheme}://127.0.0.1:${await freePort()} ${TLS} ${flags}`;
+    expect(await start((await withPaths())(line))).toMatchObject(outcomeOf(isRefused));
+  });
+
+  test.each([
+    ['verify: true }', '--client-ca $ca --token-file FILE', true],
+    ['verify: true }', '--client-ca $ca --allow-admin', true],
+    ['verify: true }', '--client-ca $foreign --token-file FILE --allow-admin', false],
+    [`verify: true }, ${USERS}`, '--client-ca $ca --allow-admin --user u --password p', false],
+    ['verify_and_map: true }, authorization { users: [{ user: a }] }', '--client-ca $ca --allow-admin', false],
+  ])('over NATS with "%s" and %s, the start is refused: %s', async (rest, flags, isRefused) => {
+    const fill = await withPaths();
+    const config = fill(`tls { cert_file: "$cert", key_file: "$key", ca_file: "$ca", ${rest}`);
+    await using server = await NatsServer.start({ config });
+    const line = `--server tls://localhost:${server.port} ${TLS} ${flags}`;
+    expect(await start(fill(line))).toMatchObject(outcomeOf(isRefused));
+  });
 });
