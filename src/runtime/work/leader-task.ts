@@ -173,7 +173,7 @@ export class LeaderTask {
       return;
     }
     const steppedDown = this.#deps.changed();
-    const text = `${fullCauseText(failure)}; this instance campaigns again in ${delayMs} ms`;
+    const text = `${fullCauseText(failure)}; this instance backs off for ${delayMs} ms`;
     this.#deps.report(new GraftError('WORK_FAILED', text, { cause: failure.cause }));
     await steppedDown;
     await within(this.#deps.timers, delayMs, Promise.allSettled([this.ended]));

@@ -341,7 +341,7 @@ describe('lead() with retry', () => {
     expect(waits).toEqual([10, 20, 40, 40]);
     expect(told.errors[0]).toMatchObject({
       code: 'WORK_FAILED',
-      message: expect.stringMatching(/no database; this instance campaigns again in 10000 ms$/),
+      message: expect.stringMatching(/no database; this instance backs off for 10000 ms$/),
     });
     expect(node.status().work).toBe('failed');
     await sim.run(node.close());
