@@ -291,7 +291,7 @@ components:
       required: true
       schema: { type: string, pattern: '^[0-9]+$' }
     ExpiresAt:
-      description: When the key expires, in milliseconds since 1970.
+      description: An estimate of when the key expires, in milliseconds since 1970. It moves later after an outage.
       schema: { type: string, pattern: '^[0-9]+$' }
     Unapplied:
       description: For a stale read, the number of log entries that the result lacks.

@@ -75,8 +75,13 @@ interface ExpiryTimerDeps {
 
 /** Keys that expire within this time share a command. It is also the delay after a command has failed. */
 const MIN_DELAY_MS = 25;
+/** How long a map with deadlines may go without a command: a share of the shortest remaining lifetime, within limits. */
+const QUIET = { share: 0.1, minMs: 5_000, maxMs: 300_000 } as const;
 
-/** Proposes the removal of keys that are due, while this replica leads. An idle map writes nothing until one is. */
+/**
+ * Proposes the removal of keys that are due, while this replica leads. The same command records the time in a quiet map, since
+ * a restart of all replicas loses the time since the last command. A map without deadlines writes nothing.
+ */
 export class ExpiryTimer {
   readonly #deps: ExpiryTimerDeps;
   #timer: (Timer & { readonly atMs: number }) | undefined;
@@ -117,7 +122,10 @@ export class ExpiryTimer {
     this.#isProposing = true;
     try {
       const stall = this.#dueTick();
-      if (stall !== undefined || this.#isDue(calendarMs(clock))) await replica.propose({ expire: [], stall });
+      const dateMs = calendarMs(clock);
+      if (stall !== undefined || this.#isDue(dateMs) || this.#isTooQuiet(dateMs)) {
+        await replica.propose({ expire: [], stall });
+      }
       // The next tick is measured from here.
       this.#dueTick();
       // Each command removes a bounded number of keys.
@@ -132,6 +140,15 @@ export class ExpiryTimer {
   #isDue(atMs: number): boolean {
     const { machine, replica } = this.#deps;
     return replica.election.state === 'LEADER' && (machine.nextExpiryMs ?? Infinity) <= atMs;
+  }
+
+  #isTooQuiet(dateMs: number): boolean {
+    const { clock, nextExpiryMs } = this.#deps.machine;
+    return nextExpiryMs !== undefined && dateMs - clock.logMs >= this.quietMs(nextExpiryMs - clock.logMs);
+  }
+
+  protected quietMs(leftMs: number): number {
+    return Math.min(Math.max(QUIET.minMs, QUIET.share * leftMs), QUIET.maxMs);
   }
 
   /** A tick is due when the log's time is ahead of this clock, and the monotonic clock has run for a tick since the last. */

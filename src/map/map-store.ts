@@ -126,7 +126,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
     const probe = new DateProbe({ clock, machine, replica });
     machine.onDeadline = () => {
       timer.update();
-      probe.deadlineSet();
+      probe.update();
     };
     replica.election.on('leaderChange', () => probe.leaderChanged());
     replica.election.on('stateChange', ({ to }) => {
@@ -134,7 +134,7 @@ export class MapStore<Value, Below extends MapStoreParts<Value>['replica'] = Map
       if (to === 'CLOSED') machine.history.close();
     });
     timer.update();
-    probe.leaderChanged();
+    probe.update();
   }
 
   /** Shared names take no heap, but snapshots repeat them, so the allowance for them is bounded too. */

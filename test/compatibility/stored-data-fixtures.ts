@@ -9,7 +9,8 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect } from 'vitest';
 
 export const FIXTURES = fileURLToPath(new URL('../fixtures', import.meta.url));
-const DAY_MS = 86_400_000;
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
 
 interface Sample {
   /** Relative to test/fixtures. */
@@ -82,13 +83,14 @@ export function afterRestore(entries) {
 }
 
 /**
- * The first command after a start may move the stored deadlines by up to a minute (rule 49, expiry). If the leader changes
- * afterwards, as when a group is balanced, they move again by up to the time until the new one has applied that command.
+ * A sample's `clockMs` is two hours after it was written, and runs on from the start of the tests. Time stands still for keys
+ * meanwhile, so the first command moves their deadlines by that much, and never back (rule 49, expiry).
  */
 export function afterStart(entries) {
   return entries.map((entry) => {
     if (entry.expiresAtMs === undefined) return entry;
-    const isInRange = (ms: number): boolean => ms >= entry.expiresAtMs && ms <= entry.expiresAtMs + 60_000 + 5_000;
+    const latestMs = entry.expiresAtMs + 2 * HOUR_MS + 60_000;
+    const isInRange = (ms: number): boolean => ms >= entry.expiresAtMs && ms <= latestMs + performance.now();
     return { ...entry, expiresAtMs: expect.toSatisfy(isInRange) };
   });
 }

@@ -1,7 +1,10 @@
-// Rule 49, expiry: a failover never shortens the life of a key, and lengthens it by at most a minute.
+// Rule 49, expiry: a failover never shortens the life of a key, and lengthens it by about the time without a leader.
+// quiet-map.test.ts has the commands that record the time, and `npm run simulate -- --lifetimes` mixes these stories.
 import { afterEach, expect, test, vi } from 'vitest';
 import { DateProbe } from '../../src/map/date-probe.js';
+import { ExpiryTimer } from '../../src/map/expiry.js';
 import { LeaderDate } from '../../src/replica/requests/leader-date.js';
+import { Proposals } from '../../src/replica/requests/proposals.js';
 import { Cluster, isLog, type Member } from '../replica/members/cluster.js';
 import { clockWithWrongDate } from '../support/settable-clock.js';
 
@@ -67,7 +70,7 @@ const STORIES: Record<string, (scene: Scene) => Promise<unknown>> = {
     await cluster.write('missed');
     await cluster.run(QUIET_MS);
     heal();
-    await cluster.run(5_000);
+    await cluster.run(3_000);
   },
   'a snapshot with the lock, and writes at once': async (scene) => {
     const { cluster, members, lock } = scene;
@@ -157,18 +160,19 @@ test.each([
   [0, 'a late write, and writes at once', 0],
   [0, 'its restart', 0],
   [HOUR_MS, 'its restart', 0],
-  [0, 'a restart of all', 60],
-  [45_000, 'a restart of all', 60],
+  [0, 'a restart of all', 15],
+  [45_000, 'a restart of all', 15],
+  [HOUR_MS, 'a restart of all', 15],
   [0, 'a partition in which it missed the last write', 0],
   [HOUR_MS, 'a partition in which it missed the last write', 0],
-  [0, 'a snapshot with the lock, and writes at once', 10],
-  [45_000, 'a snapshot with the lock, and writes at once', 10],
-  [HOUR_MS, 'a snapshot with the lock, and writes at once', 60],
+  [0, 'a snapshot with the lock, and writes at once', 0],
+  [45_000, 'a snapshot with the lock, and writes at once', 0],
+  [HOUR_MS, 'a snapshot with the lock, and writes at once', 0],
   [0, 'a crash, and writes before it has applied the lock', 10],
   [45_000, 'a crash, and writes before it has applied the lock', 10],
-  [HOUR_MS, 'an earlier term of its own', 10],
+  [HOUR_MS, 'an earlier term of its own', 0],
   [0, 'an outage that has interrupted its write', 0],
-  [HOUR_MS, 'an outage that has interrupted its write', 10],
+  [HOUR_MS, 'an outage that has interrupted its write', 0],
   [0, "an outage that has interrupted another leader's write", 0],
   [HOUR_MS, "an outage that has interrupted another leader's write", 0],
 ])(
@@ -185,16 +189,16 @@ test("mutant: if a new leader's date counts as it is, a held lock expires", asyn
   expect(await extraSeconds(45_000, 'a transfer')).toBeLessThan(-40);
 });
 
-test('mutant: if a replayed command counts as recent, the quiet time is added to the lifetime', async () => {
-  vi.spyOn(LeaderDate.prototype, 'isRecent').mockReturnValue(true);
+test('mutant: if a quiet map does not record the time, a restart of all adds the quiet time to the lifetime', async () => {
+  vi.spyOn(ExpiryTimer.prototype, 'quietMs').mockReturnValue(Infinity);
   expect(await extraSeconds(0, 'a restart of all')).toBeGreaterThan(90);
 });
 
 test('mutant: if a command counts from when it is applied, an outage is added to the lifetime', async () => {
-  const { applied } = LeaderDate.prototype;
-  vi.spyOn(LeaderDate.prototype, 'applied').mockImplementation(function (isOwn) {
-    this.storing([{ kind: 'entry', payload: Uint8Array.of(1) }]);
-    applied.call(this, isOwn);
+  const { applied } = Proposals.prototype;
+  vi.spyOn(Proposals.prototype, 'applied').mockImplementation(function (proposal) {
+    this.date.storing([{ kind: 'entry', payload: Uint8Array.of(1) }]);
+    applied.call(this, proposal);
   });
   expect(await extraSeconds(0, "an outage that has interrupted another leader's write")).toBeGreaterThan(90);
 });
@@ -205,26 +209,23 @@ test('mutant: if a command counts from before it was stored, a held lock expires
 });
 
 test('mutant: if a snapshot does not count as stored commands, a held lock expires', async () => {
+  // A replica can take over before its probe is applied.
+  vi.spyOn(DateProbe.prototype, 'update').mockReturnValue();
+  const story = 'a snapshot with the lock, and writes at once';
+  expect(await extraSeconds(45_000, story)).toBeGreaterThanOrEqual(0);
   const { storing } = LeaderDate.prototype;
   vi.spyOn(LeaderDate.prototype, 'storing').mockImplementation(function (records) {
     if (!records.some(({ kind }) => kind === 'restart')) storing.call(this, records);
   });
-  expect(await extraSeconds(45_000, 'a snapshot with the lock, and writes at once')).toBeLessThan(-40);
+  expect(await extraSeconds(45_000, story)).toBeLessThan(-40);
 });
 
-test('mutant: without a probe, a restarted replica takes a wrong date for quiet time', async () => {
+test('mutant: without a probe, a restarted replica loses the age of the last command', async () => {
   vi.spyOn(DateProbe.prototype, 'update').mockReturnValue();
-  expect(await extraSeconds(HOUR_MS, 'its restart')).toBeLessThan(-90);
+  expect(await extraSeconds(0, 'its restart')).toBeGreaterThan(2);
 });
 
-test('a quiet map is not written to again after the probes of a failover', async () => {
-  const cluster = new Cluster();
-  const [a, b] = await cluster.found('abc', () => ({ timings }));
-  await cluster.settled(a.map.set('lock', 'held', { ttlMs: HOUR_MS }));
-  await cluster.run(QUIET_MS);
-  const commandIndex = async () => (await cluster.settled(b.map.list())).version;
-  const before = await commandIndex();
-  await cluster.elect(b);
-  await cluster.run(2 * QUIET_MS);
-  expect((await commandIndex()) - before, 'at most one for each follower').toBeLessThanOrEqual(2);
+test('mutant: with a probe only at its start, so does one that was cut off', async () => {
+  vi.spyOn(DateProbe.prototype, 'leaderChanged').mockReturnValue();
+  expect(await extraSeconds(0, 'a partition in which it missed the last write')).toBeGreaterThan(2);
 });

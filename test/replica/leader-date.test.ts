@@ -76,11 +76,19 @@ test.each([
   expect(date.next().stepMs).toBe(stepMs);
 });
 
-test('the age of a snapshot counts as a step of at most a minute, even if an earlier command was recent', async () => {
+test('the whole age of a snapshot counts as a step', async () => {
   const { base, date } = leaderWith({ isMap: true, hasFoundingVersion: true });
-  date.applied(true);
   await base.advance(HOUR_MS);
-  date.leaderChanged(true);
   date.storing([{ kind: 'restart', next: 2 }]);
-  expect(date.next().stepMs).toBe(60_000);
+  expect(date.next().stepMs).toBe(HOUR_MS);
+});
+
+test("a new leader of a map continues the log's time if its date is behind", async () => {
+  const { append } = leaderWith({ isMap: true, hasFoundingVersion: true }, -HOUR_MS);
+  expect(await append(-1, 2 * HOUR_MS)).toEqual({ error: 0, step: 0 });
+});
+
+test('any other state machine gets the date of a new leader, so its time includes an outage', async () => {
+  const { append } = leaderWith({ timeMs: -HOUR_MS });
+  expect(await append(0)).toEqual({ error: 0, step: 0 });
 });

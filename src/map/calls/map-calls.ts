@@ -43,7 +43,10 @@ export interface MapEntry<Value> {
   readonly value: Value;
   /** The index of the command that has set the value. No other value of the key ever has the same version. */
   readonly version: number;
-  /** When the key expires, in milliseconds since 1970 by the log's time. Absent if it never does. */
+  /**
+   * An estimate of when the key expires, in milliseconds since 1970 by the leader's date. It moves later after an outage.
+   * Absent if the key never expires.
+   */
   readonly expiresAtMs?: number;
 }
 

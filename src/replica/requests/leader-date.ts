@@ -1,4 +1,4 @@
-import { type Clock, calendarMs, dateAndSteps } from '../../runtime/clock.js';
+import { type Clock, dateAndSteps } from '../../runtime/clock.js';
 import type { LogRecord } from '../core/replication/log.js';
 import type { ReplicatedState } from '../machine/replicated-state.js';
 import { machineVersionIn } from '../wire/codec.js';
@@ -18,8 +18,6 @@ export interface DateStamp {
 const CONFIRM_AFTER_MS = 60_000;
 /** Clocks that are right differ by less than this. */
 const MAX_SKEW_MS = 1_000;
-/** By how much a failover may lengthen the life of a key. */
-export const MAX_LATENESS_MS = 60_000;
 
 /** Whether the record brings commands that can move the log's time. A log restarts after a snapshot from the leader. */
 function bringsCommands(record: LogRecord): boolean {
@@ -33,7 +31,8 @@ function bringsCommands(record: LogRecord): boolean {
  *
  * - When the clock is set forward, a map is told the size of the step and moves its deadlines. For any other state machine, the
  *   step is withheld until it has lasted.
- * - For a map, the difference between the dates of two leaders is a step too.
+ * - A new leader of a map counts only its own monotonic time since it stored the last command, and the rest is a step too. A date
+ *   cannot tell an outage from a clock that is ahead.
  */
 export class LeaderDate {
   readonly #clock: Clock;
@@ -43,10 +42,6 @@ export class LeaderDate {
   #withheldSinceMs: number | undefined;
   /** When the log last got commands, or was opened, by the monotonic clock. All its commands were written by then. */
   #storedAtMs: number;
-  /** False if the last command may have been written long before, as in a replay. */
-  #isLastRecent = false;
-  /** Whether this replica has applied a recent command of the present leader, so that the later ones are recent too. */
-  #hasCaughtUp = false;
   #hasAppended = false;
 
   constructor(clock: Clock, log: LogTime) {
@@ -56,8 +51,7 @@ export class LeaderDate {
   }
 
   /** A new leader begins with the date that its system has, like a new process. */
-  leaderChanged(isFollower: boolean): void {
-    if (isFollower) this.#hasCaughtUp = false;
+  leaderChanged(): void {
     this.#hasAppended = false;
     this.#believedStepsMs = dateAndSteps(this.#clock).stepsMs;
     this.#withheldSinceMs = undefined;
@@ -65,21 +59,14 @@ export class LeaderDate {
 
   /** Called when a write to the log begins. An outage can separate that from the time when its commands are applied. */
   storing(records: readonly LogRecord[]): void {
-    if (!records.some(bringsCommands)) return;
-    this.#storedAtMs = this.#clock.nowMs();
-    this.#isLastRecent = this.#hasCaughtUp;
-  }
-
-  /** Called after each entry with commands. */
-  applied(isOwn: boolean): void {
-    if (!this.#log.isMap) return;
-    this.#hasCaughtUp ||= this.isRecent(isOwn);
-    this.#isLastRecent = this.#hasCaughtUp;
+    if (records.some(bringsCommands)) this.#storedAtMs = this.#clock.nowMs();
   }
 
   next(): DateStamp {
-    const stamp = this.#ownDate();
-    return this.#log.isMap && !this.#hasAppended ? this.continueLog(stamp) : stamp;
+    if (!this.#log.isMap || this.#hasAppended) return this.#ownDate();
+    // Read before the date. A pause between the two would otherwise count here, and again in the next command.
+    const passedMs = Math.floor(this.#clock.nowMs() - this.#storedAtMs);
+    return this.continueLog(this.#ownDate(), passedMs);
   }
 
   /** Call it once the commands are in the log, so that a step is reported exactly once. */
@@ -88,18 +75,10 @@ export class LeaderDate {
     this.#hasAppended = true;
   }
 
-  /** A command of this process is recent whatever the dates say. */
-  protected isRecent(isOwn: boolean): boolean {
-    return isOwn || calendarMs(this.#clock) - this.#log.timeMs <= MAX_LATENESS_MS;
-  }
-
-  /** Makes a leader's first commands bring deadlines closer by the time that has passed since the last, by the monotonic clock. */
-  protected continueLog({ dateMs, stepMs, stepsMs }: DateStamp): DateStamp {
-    const continuedMs = this.#log.timeMs + Math.floor(this.#clock.nowMs() - this.#storedAtMs);
-    if (dateMs <= continuedMs) return { dateMs: continuedMs, stepMs: 0, stepsMs };
-    // After a replay, the difference includes the time for which the map was quiet or down.
-    const maxStepMs = this.#isLastRecent ? Number.POSITIVE_INFINITY : stepMs + MAX_LATENESS_MS;
-    return { dateMs, stepMs: Math.min(dateMs - continuedMs, maxStepMs), stepsMs };
+  /** Makes a leader's first commands bring deadlines closer by `passedMs`, whatever its date is. */
+  protected continueLog({ dateMs, stepsMs }: DateStamp, passedMs: number): DateStamp {
+    const continuedMs = this.#log.timeMs + passedMs;
+    return { dateMs: Math.max(dateMs, continuedMs), stepMs: Math.max(0, dateMs - continuedMs), stepsMs };
   }
 
   #ownDate(): DateStamp {

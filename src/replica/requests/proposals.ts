@@ -148,7 +148,6 @@ export class Proposals<Result> implements LinkSender {
   applied({ id, outcome }: AppliedProposal<Result>): void {
     const { backpressure, origin } = this.#deps;
     if (outcome !== 'unknown') backpressure.window.cost.applied(outcome.length);
-    this.date.applied(id.origin === origin);
     this.#requests.settle(id, outcome);
     if (id.origin !== origin) return;
     backpressure.window.releaseAbandoned(id.serial);
@@ -207,8 +206,7 @@ export class Proposals<Result> implements LinkSender {
 
   /** Retries after the current step of the loop, since the appender has to see the result of its own input at once. */
   leaderChanged(): void {
-    const { leader, state } = this.#deps.group.elector;
-    this.date.leaderChanged(leader !== undefined && state !== 'LEADER');
+    this.date.leaderChanged();
     this.#deps.backpressure.unapplied.release(Number.POSITIVE_INFINITY);
     this.#deps.backpressure.window.releaseAbandoned(Number.POSITIVE_INFINITY);
     this.#queued = undefined;
