@@ -12,7 +12,7 @@ const project = join(import.meta.dirname, '../..');
  * Compiles folders of this project, without their tests.
  *
  * @param name the name of the cache.
- * @param parts the folders.
+ * @param parts the folders, and single `.ts` files.
  * @param finish is called with the new folder before anybody uses it, and may change the compiled code. `version` is
  *   any text that changes when `finish` does.
  * @returns the path of the new folder.
@@ -51,11 +51,12 @@ export function madeOnce(home, make) {
 
 /** Reads all files but tests. The dashboard's page needs more than code. */
 function readSources(parts) {
-  const files = parts.flatMap((part) =>
-    readdirSync(join(project, part), { recursive: true, withFileTypes: true })
+  const files = parts.flatMap((part) => {
+    if (part.endsWith('.ts')) return part;
+    return readdirSync(join(project, part), { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile() && !/\.test\.ts$|\.snap$/.test(entry.name))
-      .map((entry) => relative(project, join(entry.parentPath, entry.name))),
-  );
+      .map((entry) => relative(project, join(entry.parentPath, entry.name)));
+  });
   files.push('tsconfig.json');
   return files.sort().map((path) => [path, readFileSync(join(project, path), 'utf8')]);
 }

@@ -45,6 +45,7 @@ const FLAGS = {
   'election-core': { type: 'boolean' },
   'pool-core': { type: 'boolean' },
   balance: { type: 'boolean' },
+  lifetimes: { type: 'boolean' },
   unwell: { type: 'boolean' },
   'slow-writes': { type: 'boolean' },
   recovery: { type: 'boolean' },
@@ -62,6 +63,7 @@ const SCENARIO_FLAGS = [
   'election-core',
   'pool-core',
   'balance',
+  'lifetimes',
 ] as const;
 
 const PHASE_FLAGS = ['unwell', 'slow-writes', 'recovery'] as const;

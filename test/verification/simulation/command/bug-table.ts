@@ -2,6 +2,7 @@ import { BUGS, type SoughtBug } from '../bugs/bugs.js';
 import { POOL_BUGS, UNWELL_POOL_BUGS } from '../bugs/pool-bugs.js';
 import { RECOVERY_BUGS } from '../bugs/recovery-bugs.js';
 import { HOST_BUGS } from '../host-bugs/host-bugs.js';
+import { LIFETIME_BUGS } from '../replica-bugs/lifetime-bugs.js';
 import { MAP_BUGS } from '../replica-bugs/map-bugs.js';
 import { REPLICA_BUGS } from '../replica-bugs/replica-bugs.js';
 import { type Command, EXIT, UsageError } from './arguments.js';
@@ -22,6 +23,7 @@ const MUTANTS: Partial<Record<ScenarioName, readonly SoughtBug[]>> = {
   'unwell-pools': UNWELL_POOL_BUGS,
   'unwell-jetstream': UNWELL_POOL_BUGS,
   replicas: [...REPLICA_BUGS, ...MAP_BUGS],
+  lifetimes: LIFETIME_BUGS,
   hosts: HOST_BUGS,
   ...RECOVERY_BUGS,
 };

@@ -24,6 +24,7 @@ ${COMMAND} --ci                 runs a fixed range of seeds, and a range derived
 --election-core  simulates bare electors
 --pool-core      simulates the cores of pool voters and members
 --balance        simulates a service with shards, and checks time to balance and moves
+--lifetimes      simulates a quiet map under restarts, failovers and wrong dates, and checks when keys expire
 --unwell         adds a phase in which some machines stay unwell, and the others must make progress;
                  for nodes, --pools, --jetstream, --replicas and --hosts
 --slow-writes    adds a failover while a majority writes slowly, and another when writes are fast again;

@@ -61,6 +61,7 @@ const hostOperator = async () => (await import('../hosts/operator/scenario.js'))
 const placement = async () => (await import('../hosts/placement/scenario.js')).PLACEMENT_SCENARIO;
 const manyHosts = async () => (await import('../hosts/placement/scenario.js')).LARGE_SCENARIO;
 const balance = async () => (await import('../balance/scenario.js')).BALANCE_SCENARIO;
+const lifetimes = async () => (await import('../lifetimes/scenario.js')).LIFETIME_SCENARIO;
 const jetStream = async () => (await import('../cores/scenarios.js')).JETSTREAM_SCENARIO;
 const electionCore = async () => (await import('../cores/scenarios.js')).ELECTION_CORE_SCENARIO;
 const poolCore = async () => (await import('../cores/scenarios.js')).POOL_CORE_SCENARIO;
@@ -111,6 +112,7 @@ export const SCENARIOS = {
   'election-core': entry('--election-core', electionCore, 20),
   'pool-core': entry('--pool-core', poolCore, 20),
   balance: entry('--balance', balance, 4),
+  lifetimes: { ...entry('--lifetimes', lifetimes, 10), ciSeeds: [{ from: 1, count: 200 }], comparedSeeds: 3 },
   'unwell-nodes': { ...entry('--unwell', unwellNodes, 25), ciSeeds: [{ from: 1, count: 300 }], comparedSeeds: 3 },
   'unwell-pools': {
     ...entry('--unwell --pools', unwellPools, 10),

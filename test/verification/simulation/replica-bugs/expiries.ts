@@ -9,3 +9,15 @@ export class NeverRemovesKeys extends ExpiryTimer {
 export class CountsNoTicks extends ExpiryClock {
   override tick(): void {}
 }
+
+/** A restart of all replicas loses all the time for which the map was quiet. */
+export class StaysQuiet extends ExpiryTimer {
+  protected override quietMs(): number {
+    return Infinity;
+  }
+}
+
+/** A clock that is set forward brings the deadlines closer. */
+export class SkipsNoTime extends ExpiryClock {
+  override skip(): void {}
+}

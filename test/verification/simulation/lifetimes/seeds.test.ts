@@ -1,0 +1,8 @@
+// More seeds: npm run simulate -- --lifetimes --seeds 1000
+import { expect, test } from 'vitest';
+import { runScenario } from '../../../../src/testing/engine/runner.js';
+import { LIFETIME_SCENARIO } from './scenario.js';
+
+test.each([1, 2, 3])('seed %i: keys expire in time, and never early', async (seed) => {
+  expect((await runScenario(LIFETIME_SCENARIO, seed)).breach).toBeUndefined();
+});
