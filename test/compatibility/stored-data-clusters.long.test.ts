@@ -24,6 +24,7 @@ import {
   SAMPLES_D0B6A89,
   setWallClock,
   UnpackedSample,
+  withoutDue,
 } from './stored-data-fixtures.js';
 
 // The clocks of one release's samples are within two minutes of each other, and no key expires in between.
@@ -82,7 +83,10 @@ describe.each(RELEASES)('Replicas of $release', (samples) => {
     await using maps = new Running<ReplicatedMap<unknown>>();
     for (const id of Object.keys(roles)) maps.add(await start(id));
     for (const map of maps.all) {
-      await vi.waitFor(async () => expect((await map.list()).entries).toEqual(afterStart(sample.entries)), EVENTUALLY);
+      await vi.waitFor(
+        async () => expect(withoutDue((await map.list()).entries)).toEqual(afterStart(sample.entries)),
+        EVENTUALLY,
+      );
       expect(rolesOf(await map.replica.members.list())).toEqual(roles);
     }
     await expectToContinue(maps.all[0], sample);
@@ -132,7 +136,8 @@ describe.each(RELEASES)('`graft kv` on the data of $release', (samples) => {
 
   async function expectToServe(processes: readonly GraftProcess[], entries): Promise<void> {
     const lines = afterStart(entries).map((entry) => ({ kind: 'set', ...entry }));
-    for (const kv of processes) await vi.waitFor(async () => expect(await request(kv, '')).toEqual(lines), EVENTUALLY);
+    for (const kv of processes)
+      await vi.waitFor(async () => expect(withoutDue(await request(kv, ''))).toEqual(lines), EVENTUALLY);
     const stored = lastVersion(await request(processes[0], ''));
     const [{ version }] = await request(processes[0], '/next', { method: 'PUT', body: 'value' });
     expect(version).toBeGreaterThan(stored);
@@ -193,7 +198,7 @@ describe('Hosts of 0.3', () => {
     for (const host of hosts) expect((await host.names()).sort()).toEqual(Object.keys(groups).sort());
     for (const [name, group] of Object.entries(groups)) {
       for (const host of hosts) {
-        const list = async () => (await (await host.open(name, { create: false })).list()).entries;
+        const list = async () => withoutDue((await (await host.open(name, { create: false })).list()).entries);
         if (!group.hosts.includes(host.id)) await expect(list()).rejects.toMatchObject({ code: 'NOT_HERE' });
         else
           await vi.waitFor(

@@ -10,6 +10,8 @@ import { afterAll, beforeAll, expect } from 'vitest';
 
 export const FIXTURES = fileURLToPath(new URL('../fixtures', import.meta.url));
 const HOUR_MS = 3_600_000;
+/** A release wrote all its samples within this time, and they may share one `clockMs`. */
+const SAMPLING_MS = 180_000;
 const DAY_MS = 24 * HOUR_MS;
 
 interface Sample {
@@ -89,10 +91,15 @@ export function afterRestore(entries) {
 export function afterStart(entries) {
   return entries.map((entry) => {
     if (entry.expiresAtMs === undefined) return entry;
-    const latestMs = entry.expiresAtMs + 2 * HOUR_MS + 60_000;
+    const latestMs = entry.expiresAtMs + 2 * HOUR_MS + SAMPLING_MS;
     const isInRange = (ms: number): boolean => ms >= entry.expiresAtMs && ms <= latestMs + performance.now();
     return { ...entry, expiresAtMs: expect.toSatisfy(isInRange) };
   });
+}
+
+/** Leaves out the keys under `due/`, which the samples do not list: their deadlines are before `clockMs`. */
+export function withoutDue(entries) {
+  return entries.filter(({ key }) => !key.startsWith('due/'));
 }
 
 export async function expectToContinue(map, { entries, term }): Promise<void> {

@@ -19,6 +19,7 @@ import {
   SAMPLES_D0B6A89,
   setWallClock,
   UnpackedSample,
+  withoutDue,
 } from './stored-data-fixtures.js';
 
 const TIMINGS = { electionTimeoutMinMs: 300, electionTimeoutMaxMs: 400, heartbeatIntervalMs: 50 };
@@ -84,7 +85,8 @@ describe('Replicas of 0.4', () => {
     }
     await forceNewCluster({ directory: files.path('z') });
     await using map = await ReplicatedMap.start(optionsOf(files, sample.cluster, 'z'));
-    expect((await map.list()).entries).toEqual(afterStart(afterRestore(sample.entries)));
+    expect(withoutDue((await map.list()).entries)).toEqual(afterStart(afterRestore(sample.entries)));
+    expect(await map.get('due/before'), 'time has stood still').toBe(1);
   });
 
   test.concurrent('stay quarantined until their code is corrected, and refuse a replaced directory', async () => {
@@ -130,7 +132,8 @@ describe('A map of 0.4 whose clock was set forward', () => {
   test('keeps its random versions and its moved deadlines', async () => {
     await using files = await UnpackedSample.of(sample);
     await using map = await ReplicatedMap.start(optionsOf(files, sample.cluster, 'a'));
-    expect((await map.list()).entries).toEqual(afterStart(sample.entries));
+    expect(withoutDue((await map.list()).entries)).toEqual(afterStart(sample.entries));
+    expect([await map.get('due/before'), await map.get('due/after')], 'time has stood still').toEqual([1, 1]);
     await expectToContinue(map, sample);
   });
 });

@@ -13,6 +13,7 @@ import {
   SAMPLES_D0B6A89,
   setWallClock,
   UnpackedSample,
+  withoutDue,
 } from './stored-data-fixtures.js';
 
 const placed = SAMPLES_D0B6A89.placed;
@@ -62,7 +63,7 @@ async function expectEntries(hosts, name: string, entries): Promise<void> {
   await vi.waitFor(async () => {
     for (const id of (await hosts[0].locate(name)).target) {
       const map = await hosts[IDS.indexOf(id)].open(name, { create: false });
-      expect((await map.list()).entries, `${name} on ${id}`).toEqual(afterStart(entries));
+      expect(withoutDue((await map.list()).entries), `${name} on ${id}`).toEqual(afterStart(entries));
     }
   }, EVENTUALLY);
 }
