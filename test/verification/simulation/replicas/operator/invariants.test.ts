@@ -143,15 +143,11 @@ describe('the ledger', () => {
     expect(found).toEqual(['forced', 'no acknowledged write is lost']);
   });
 
-  test.each([
-    [999, 'no key expires early'],
-    [1_001, 'wrongClock'],
-  ])('judges a key that was set at 1000 ms, if a wrong clock last led at %i ms: %s', (atMs, verdict) => {
+  test('accepts no excuse for a key that is gone before its ttl', () => {
     const { ledger, found } = createLedger();
     ledger.acknowledged(1, { key: 'lock', calledAtMs: 1_000, ttlMs: 60_000 });
-    ledger.wrongLeaderAtMs = atMs;
     ledger.beginRead()(1, 'a', new Set());
-    expect(found).toEqual([verdict]);
+    expect(found).toEqual(['no key expires early']);
   });
 
   test.each([

@@ -10,7 +10,7 @@ export const OPERATOR_INVARIANTS = {
    * memory.
    */
   'no cluster is replaced by accident': { kind: 'safety', source: 'rules 40 and 43' },
-  /** A key lives for its ttl, whatever the clocks of followers show or have shown. */
+  /** A key lives for its ttl, whatever the dates of replicas and of recovering machines are. */
   'no key expires early': { kind: 'safety', source: 'rule 49' },
   /**
    * It verifies, and has every write that was acknowledged before the call; a stale one, every write that its replica
@@ -46,8 +46,6 @@ export const EXCUSES = {
     'excused loss: an old and a new cluster both ran, and the one that had acknowledged the write was given up',
   noCopy: 'excused loss: no intact directory and no backup was left',
   rolledBack: 'excused loss: a replica started on a log whose last write was corrupt or whose newest segment was gone',
-  wrongClock: "excused expiry: a leader's clock was wrong during the life of the key",
-  wrongRecoveryClock: 'excused expiry: the clock of a recovering machine was ahead, past the deadline of the key',
   held: 'excused outage: a recovered replica had met another cluster, and waited for a decision',
   majorityLost: 'excused outage: a majority of directories was lost, so healing needed a recovery',
 } as const;

@@ -36,13 +36,9 @@ const EXPIRY_TOLERANCE_MS = 50;
 export class Ledger {
   /** The cluster that clients rely on; undefined before the first election. */
   current: Cluster | undefined;
-  /** The last time at which a replica led while the wall clock of its machine was wrong. */
-  wrongLeaderAtMs = Number.NEGATIVE_INFINITY;
   readonly #verdicts: Verdicts;
   readonly #clusters = new Map<number, Cluster>();
   readonly #writes: Write[] = [];
-  /** The keys that were due by the date of a recovery that kept them. */
-  readonly #overdue = new Set<string>();
   /** Why the last current cluster that had each write was replaced. */
   readonly #leftBehind = new Map<Write, Excuse>();
   /** The last time at which each directory was in service and not known to have failed, by storage id. */
@@ -83,22 +79,14 @@ export class Ledger {
   #checkExpiry({ key, calledAtMs, ttlMs }: Write, reader: string): void {
     const ageMs = Math.round(this.#verdicts.nowMs - calledAtMs);
     if (ageMs >= ttlMs - EXPIRY_TOLERANCE_MS) this.#verdicts.note('a key expires');
-    else if (this.wrongLeaderAtMs >= calledAtMs) this.#verdicts.excuse('wrongClock');
-    else if (this.#overdue.has(key)) this.#verdicts.excuse('wrongRecoveryClock');
     else this.#verdicts.violate('no key expires early', `${reader} lacks ${key} after ${ageMs} of its ${ttlMs} ms`);
   }
 
   // ---------------------------------------------------------------- clusters
 
-  /**
-   * A recovery has made a cluster from a directory or a backup with these keys.
-   * @param aheadMs how far the date that it has stored is ahead of true time.
-   */
-  recovered(clusterId: number, excuse: Excuse, keys: ReadonlySet<string>, aheadMs = 0): void {
+  /** A recovery has made a cluster from a directory or a backup with these keys. */
+  recovered(clusterId: number, excuse: Excuse, keys: ReadonlySet<string>): void {
     const writes = this.#writes.filter(({ key }) => keys.has(key));
-    for (const { key, calledAtMs, ttlMs = Infinity } of writes) {
-      if (calledAtMs + ttlMs <= this.#verdicts.nowMs + aheadMs + EXPIRY_TOLERANCE_MS) this.#overdue.add(key);
-    }
     Object.assign(this.cluster(clusterId), { excuse, writes, objection: undefined });
   }
 

@@ -224,8 +224,7 @@ export class Operator {
       const lost = [...(before?.keys ?? [])].find((key) => !keys.has(key));
       if (lost !== undefined)
         world.violate('no acknowledged write is lost', `${tool} overwrites ${lost} on ${server.id}`);
-      const aheadMs = configuration.roster.recoveredAtMs - world.clock.wallMs();
-      world.ledger.recovered(clusterId, backup === undefined ? 'forced' : restoredAs, keys, aheadMs);
+      world.ledger.recovered(clusterId, backup === undefined ? 'forced' : restoredAs, keys);
       world.ledger.committed(configuration);
       // A frozen network still holds messages of the old cluster.
       world.ledger.cluster(clusterId).hasHadRival ||= world.network.inFlight > 0;

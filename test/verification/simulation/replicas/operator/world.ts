@@ -163,9 +163,7 @@ export class OperatorWorld
   }
 
   stepClock(server: Server, byMs: number): void {
-    this.#checkLeaderClocks();
     server.jumpWall(byMs);
-    this.#checkLeaderClocks();
   }
 
   // ---------------------------------------------------------------- verdicts
@@ -203,7 +201,6 @@ export class OperatorWorld
   }
 
   onLeadership(server: Server, change: 'gained' | 'lost'): void {
-    if (server.clockErrorMs !== 0) this.ledger.wrongLeaderAtMs = this.nowMs;
     if (change === 'lost') return;
     // A later fault may have removed the corrupt file for which an earlier start was refused.
     server.volume.isRefused = false;
@@ -244,10 +241,6 @@ export class OperatorWorld
     this.#hasRolledBack = true;
   }
 
-  #checkLeaderClocks(): void {
-    if (this.servers.some((each) => each.clockErrorMs !== 0 && each.isLeader)) this.ledger.wrongLeaderAtMs = this.nowMs;
-  }
-
   #isDisturbed({ replicaId }: Server): boolean {
     return [...this.#disturbances].some(([{ kind }, id]) => kind === 'freeze' || id === replicaId);
   }
@@ -257,7 +250,6 @@ export class OperatorWorld
   }
 
   #sample(): void {
-    this.#checkLeaderClocks();
     // Until the first leader, the operator runs graft init wherever it is accepted, also on a replaced volume.
     if (this.ledger.current === undefined)
       for (const { volume } of this.#founders) volume.isMarked ||= volume.clusterId === 0;
@@ -290,7 +282,6 @@ export class OperatorWorld
     this.request(server, async () => {
       if (kind === 'read') return await clients.read(server);
       await clients.write(server, kind === 'lock' ? ttlMs : undefined);
-      this.#checkLeaderClocks();
       // The operator needs something to restore.
       if (clients.backups.length === 0) await clients.backUp(server);
     });
