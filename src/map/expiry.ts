@@ -102,9 +102,11 @@ export class ExpiryTimer {
       return;
     }
     const nowMs = clock.nowMs();
-    const leftMs = expiryMs - Math.max(calendarMs(clock), machine.clock.logMs);
-    // Waking several times a tick notices a stall, and a wall clock that has jumped.
-    const delayMs = Math.min(Math.max(MIN_DELAY_MS, Math.ceil(leftMs)), TICK_MS / 4);
+    const [dateMs, { logMs }] = [calendarMs(clock), machine.clock];
+    // Polling notices a wall clock that has jumped, and counts the ticks of a stall. Outside a stall, all maps of a process wake
+    // at the same instant, so that a host's groups share the disk writes and messages that record the time.
+    const pollMs = dateMs < logMs ? TICK_MS / 4 : TICK_MS - (nowMs % TICK_MS);
+    const delayMs = Math.max(MIN_DELAY_MS, Math.ceil(Math.min(expiryMs - Math.max(dateMs, logMs), pollMs)));
     if (this.#timer !== undefined && this.#timer.atMs <= nowMs + delayMs + 1) return;
     this.#stop();
     const timer = clock.setTimer(delayMs, () => void this.#run());

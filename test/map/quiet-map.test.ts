@@ -24,8 +24,8 @@ async function withKey(ids: string, ttlMs: number | undefined) {
 
 test.each([
   ['no deadline', undefined, 11 * MINUTE_MS, 0],
-  ['a key of 30 s', 30_000, 22_000, 4],
-  ['a key of ten minutes', 10 * MINUTE_MS, 2 * MINUTE_MS, 2],
+  ['a key of 30 s', 30_000, 20_000, 3],
+  ['a key of ten minutes', 10 * MINUTE_MS, 130_000, 2],
   ['a key of 30 days', MONTH_MS, 11 * MINUTE_MS, 2],
 ])('a quiet map with %s (%s ms) writes in %i ms %i commands', async (_what, ttlMs, forMs, commands) => {
   const { cluster, version } = await withKey('a', ttlMs);
@@ -56,6 +56,22 @@ test.each([
   await cluster.restart(members[2]);
   await cluster.run(MINUTE_MS);
   expect((await version()) - before).toBeLessThanOrEqual(most);
+});
+
+test('a map records the time at a whole second of its clock, so that the groups of a host do so together', async () => {
+  const cluster = new Cluster();
+  const instants = new Set<number>();
+  const [{ map }] = await cluster.found('a', () => ({ timings }));
+  const { propose } = map.replica;
+  vi.spyOn(map.replica, 'propose').mockImplementation((command, waiting) => {
+    if ('expire' in command) instants.add(Math.floor(cluster.clock.nowMs() % 1_000));
+    return propose.call(map.replica, command, waiting);
+  });
+  for (let count = 0; count < 3; count++) {
+    await cluster.settled(map.set('key', true, { ttlMs: 30_000 }));
+    await cluster.run(6_300);
+  }
+  expect([...instants]).toEqual([0]);
 });
 
 test('watchers see nothing of the commands that record the time', async () => {
