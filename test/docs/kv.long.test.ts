@@ -118,7 +118,12 @@ test('three terminals and curl, as shown; kill -9 of the leader, its lost disk a
 
   await Promise.all(nodes.map((node) => node.end('SIGKILL')));
   const again = [0, 1, 2].map(start);
-  for (const at of [0, 1, 2]) expect(await succeeds(at, '/kv')).toBe(all);
+  // Time has stood still for the key with a lifetime, so its deadline may be later.
+  const entriesOf = (text: string) => text.match(/.+/g).map((line) => JSON.parse(line));
+  const expected = entriesOf(all).map(({ expiresAtMs, ...entry }) =>
+    expiresAtMs === undefined ? entry : { ...entry, expiresAtMs: expect.toSatisfy((ms) => ms >= expiresAtMs) },
+  );
+  for (const at of [0, 1, 2]) expect(entriesOf(await succeeds(at, '/kv'))).toEqual(expected);
   for (const node of again) expect(await node.end('SIGTERM'), node.output).toBe(0);
 });
 
