@@ -109,7 +109,7 @@ const expensive = [
   'test/verification/processes/replicas/kills.test.ts',
   'test/verification/processes/{handover,outage,pause}.test.ts',
   'test/verification/simulation/bugs/caught.test.ts',
-  'test/verification/simulation/{balance,hosts,overload,pools,replicas,unwell}/**/*.test.ts',
+  'test/verification/simulation/{balance,hosts,lifetimes,overload,pools,replicas,unwell}/**/*.test.ts',
   'test/verification/simulation/{connectivity,timings,weather}.test.ts',
   'test/verification/{chaos,fuzz,model,*-model,replica-worlds}/**/*.test.ts',
   'test/wire/agreement.test.ts',
@@ -128,7 +128,7 @@ const longAlone = [
 ];
 /** Long tests that only compute, in simulated time. */
 const longAtAnySpeed = [
-  'test/compatibility/mixed-{elections,hosts,schedules}.long.test.ts',
+  'test/compatibility/mixed-{elections,hosts,lifetimes,schedules}.long.test.ts',
   'test/*/core/**/*.long.test.ts',
   'test/deploy/prometheus/schedules.long.test.ts',
   'test/host/{placement/*,unequal-timings}.long.test.ts',
