@@ -111,7 +111,6 @@ export class PostgresBucket implements OpenBucket {
 
   async #run(): Promise<void> {
     for (let failures = 0; !this.#stopped.signal.aborted;) {
-      if (failures === 0 && !this.#isClosing) await this.#sweepIfDue();
       if (this.#queued.isEmpty && !this.#isClosing) {
         this.#idle = new Cancellation();
         await pause(this.#settings.pollMs, this.#idle);
@@ -120,6 +119,7 @@ export class PostgresBucket implements OpenBucket {
       failures = (await this.#tryExchange()) ? 0 : failures + 1;
       // After one failure it reconnects at once, so that a reset connection costs no lease.
       if (failures > 1 && !this.#isClosing) await this.#backOff(failures);
+      if (failures === 0 && !this.#isClosing) await this.#sweepIfDue();
     }
   }
 
