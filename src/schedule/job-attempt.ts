@@ -25,8 +25,6 @@ export interface AttemptEnd {
   readonly cause?: unknown;
   /** The job has ignored its timeout, and may still be running. */
   readonly isHung?: boolean;
-  /** The job was interrupted, but did not throw. */
-  readonly hasReturned?: boolean;
 }
 
 /**
@@ -68,9 +66,8 @@ export async function attemptJob(
       Promise.resolve(track === undefined ? call() : track(call, lost.signal)).then(resolve, reject);
     });
     if (timeout !== undefined) throw timeout;
-    if (!controls.wasAskedToStop) return { state: 'finished' };
-    const cause = new RunInterrupted('the job returned after it was asked to stop');
-    return { state: 'interrupted', cause, hasReturned: true };
+    if (controls.wasAskedToStop) throw new RunInterrupted('the job returned after it was asked to stop');
+    return { state: 'finished' };
   } catch (cause) {
     const { isHung } = controls;
     if (timeout !== undefined) return { state: 'failed', cause: timeout, isHung };

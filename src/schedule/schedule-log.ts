@@ -22,7 +22,7 @@ export interface ScheduleLogOptions {
   readonly name: string;
   readonly timetable: Timetable;
   readonly policy: SchedulePolicy;
-  readonly reporter: Pick<Reporter, 'report' | 'log' | 'warn' | 'errorCounts'>;
+  readonly reporter: Pick<Reporter, 'report' | 'log' | 'warn'>;
 }
 
 /** What a schedule tells its operator. A condition that lasts is reported once. */

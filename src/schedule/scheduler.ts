@@ -48,8 +48,6 @@ const RECHECK_MS = 5_000;
 /** How often a former leader tries to record its success. It cannot campaign meanwhile. */
 const LAST_TRIES = 4;
 const LAST_TRY_DELAY_MS = 250;
-/** A block is reported a turn of the event loop after the loss that it has caused. */
-const BLOCK_REPORT_MS = 20;
 /** How long a waiting leader rereads the record for such a success. */
 const REREAD_FOR_MS = 3_600_000;
 
@@ -235,8 +233,7 @@ export class Scheduler {
     if (run === undefined) return;
     const end = await this.#runJob(run);
     const { state, cause } = end;
-    let outcome: RunOutcome = state === 'failed' ? { state, error: shortLine(publishedText(cause)) } : { state };
-    if (end.wasBlocked) outcome = { state: 'blocked', attempt: run.attempt };
+    const outcome: RunOutcome = state === 'failed' ? { state, error: shortLine(publishedText(cause)) } : { state };
     const endMs = this.#date.nowMs();
     schedule.open = {
       start: record,
@@ -249,16 +246,14 @@ export class Scheduler {
   }
 
   /** Records requests and watches for overdue runs until the job has ended. Never rejects. */
-  async #runJob(run: RunStatus): Promise<AttemptEnd & { readonly wasBlocked?: boolean }> {
+  async #runJob(run: RunStatus): Promise<AttemptEnd> {
     const { signal, lost, term, isLeader } = this.#leadership;
-    const { clock, timers, policy, reporter } = this.#schedule;
+    const { clock, timers, policy } = this.#schedule;
     const [ended, drained] = [new ChildSignal(signal), new ChildSignal(lost)];
     const tickMs = Math.min(RECHECK_MS, activityIntervalMs(policy));
     const active = (record: ScheduleRecord) => withActivity(record, policy, this.#date.nowMs());
     this.#showHealth();
     this.#log.starts(run, term);
-    const blocks = (): number => reporter.errorCounts.EVENT_LOOP_BLOCKED ?? 0;
-    let survivedBlocks = blocks();
     let hasCrashed = false;
     const noteCrash = (): void => {
       hasCrashed = true;
@@ -274,7 +269,6 @@ export class Scheduler {
       // A failing store is no reason to step down while the job runs. The caller's timeout reports it.
       else await this.#recordRequests().catch(() => this.#sleep(STORE_BACKOFF.maxMs, ended.signal));
       if (ended.signal.aborted) break;
-      if (isLeader()) survivedBlocks = blocks();
       this.#log.checkOverdue(this.#stored.latest, this.#date.nowMs());
       this.#showHealth();
       await this.#note(active);
@@ -287,17 +281,13 @@ export class Scheduler {
       await this.#sleep(tickMs, drained.signal);
     }
     for (const each of [ended, drained]) each.detach();
-    const end = await attempt;
-    if (!end.hasReturned || isLeader()) return end;
-    await timePassed(clock, BLOCK_REPORT_MS);
-    return { ...end, wasBlocked: blocks() > survivedBlocks };
+    return await attempt;
   }
 
-  /** The write is conditional, so this is safe. Only a success or a block is worth several tries, or counts on a successor's record. */
+  /** The write is conditional, so this is safe. Only a success is worth several tries, or counts on a successor's record. */
   async #closeWithoutLease(): Promise<void> {
     const schedule = this.#schedule;
-    const state = schedule.open?.outcome?.state;
-    for (let left = state === 'finished' || state === 'blocked' ? LAST_TRIES : 1; left > 0 && schedule.open; left--) {
+    for (let left = schedule.open?.outcome?.state === 'finished' ? LAST_TRIES : 1; left > 0 && schedule.open; left--) {
       await this.#closeRun(schedule.open).catch(async () => {
         if (left > 1) await timePassed(schedule.clock, LAST_TRY_DELAY_MS);
       });
@@ -310,9 +300,6 @@ export class Scheduler {
     // If it stays stale, the record was deleted.
     if (closed === 'stale' && this.#stored.mayBeStale) return await this.#stored.conflict(this.#stop);
     if (typeof closed === 'object' && !(await this.#write(closed))) return;
-    if (typeof closed === 'object' && open.outcome?.state === 'blocked' && closed.last?.state === 'failed') {
-      this.#log.ended(closed.last, { state: 'failed', cause: new Error(closed.error) }, closed);
-    }
     this.#schedule.open = undefined;
     // Lets heartbeats through while runs are made up, in case neither the job nor the store ever waits.
     await this.#sleep(0, this.#leadership.signal);

@@ -19,7 +19,7 @@ export const MAX_SCHEDULES = 500;
 
 /** The node or pool that a schedule runs on. */
 export interface ScheduleOwner {
-  readonly reporter: Pick<Reporter, 'clock' | 'report' | 'log' | 'warn' | 'errorCounts'>;
+  readonly reporter: Pick<Reporter, 'clock' | 'report' | 'log' | 'warn'>;
   readonly drainTimeoutMs: number;
   /** Timers that stop with the owner, so that the timeout of a hung job does not keep the process alive. */
   readonly timers?: Timers;

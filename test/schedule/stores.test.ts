@@ -73,7 +73,6 @@ test('the longest record has at most 2,048 characters', () => {
     ...{ afterMs: atMs, nextMs: atMs, retryAtMs: atMs, requestedMs: atMs, resumeAtMs: atMs, activeMs: atMs },
     ...{ lastSuccessMs: atMs, lastSkipMs: atMs, failures: 1_000, crashes: 1_000_000, error: '"'.repeat(200) },
     last: { atMs, attempt: 2_000, state: 'failed', isManual: true },
-    blockedAttempt: 2_000,
     requests: range(1, 8).map(() => ['i'.repeat(64), atMs]),
     gaps: range(1, 4).map(() => [atMs, atMs]),
   };

@@ -11,12 +11,7 @@ import {
 } from './schedule.js';
 
 export type RunOutcome =
-  | { readonly state: 'finished' | 'interrupted' }
-  | { readonly state: 'failed'; readonly error: string }
-  /** The job returned after a blocked event loop had cost it the lease. It may have done all its work, or not. */
-  | { readonly state: 'blocked'; readonly attempt: number };
-
-const BLOCKED = 'two attempts returned after a blocked event loop had cost them the lease: move that work to a thread';
+  { readonly state: 'finished' | 'interrupted' } | { readonly state: 'failed'; readonly error: string };
 
 /** The backoff of retries stops doubling here. */
 const MAX_RETRY_DELAY_MS = 3_600_000;
@@ -70,8 +65,8 @@ export function withStart(
   policy: SchedulePolicy,
   wallMs: number,
 ): ScheduleRecord {
-  const ofRun = run.attempt > 1 ? record : { ...record, failures: undefined, blockedAttempt: undefined };
-  const started = { ...ofRun, last: run, retryAtMs: undefined, resumeAtMs: undefined, activeMs: undefined };
+  const failures = run.attempt > 1 ? record.failures : undefined;
+  const started = { ...record, last: run, failures, retryAtMs: undefined, resumeAtMs: undefined, activeMs: undefined };
   return withActivity(started, policy, wallMs) ?? revised(started, {});
 }
 
@@ -105,12 +100,9 @@ export function withHandover(record: ScheduleRecord): ScheduleRecord | undefined
 export function awaitsOutcome(record: ScheduleRecord, start: ScheduleRecord, outcome: RunOutcome | undefined): boolean {
   const { last, token, version } = record;
   if (last === undefined || version < start.version) return false;
-  const isSameRun = last.atMs === start.last?.atMs && last.isManual === start.last.isManual;
   // The work is done, whoever leads by now and whatever became of later attempts.
-  if (outcome?.state === 'finished') return isSameRun && last.state !== 'finished';
-  if (outcome?.state === 'blocked') {
-    const isOpen = last.state === 'running' || last.state === 'interrupted';
-    return isSameRun && isOpen && record.blockedAttempt !== outcome.attempt;
+  if (outcome?.state === 'finished') {
+    return last.atMs === start.last?.atMs && last.isManual === start.last.isManual && last.state !== 'finished';
   }
   if (token !== start.token) return false;
   // An attempt that had timed out before a handover began has failed.
@@ -130,11 +122,6 @@ export function withOutcome(
   policy: SchedulePolicy,
   wallMs: number,
 ): ScheduleRecord {
-  if (outcome.state === 'blocked') {
-    const noted = { ...record, blockedAttempt: outcome.attempt };
-    if (record.blockedAttempt === undefined) return revised(noted, {});
-    return withOutcome(noted, { state: 'failed', error: BLOCKED }, policy, wallMs);
-  }
   const last = record.last && { ...record.last, state: outcome.state };
   const stopped = revised(record, { last, lastSkipMs: unlessFuture(record.lastSkipMs, wallMs) });
   if (outcome.state === 'interrupted') return withCrash(stopped, policy, wallMs);

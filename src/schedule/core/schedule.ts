@@ -82,8 +82,6 @@ export interface ScheduleRecord {
   readonly resumeAtMs?: number | undefined;
   /** Until when `last` is known to be running or backing off, if that is long after its scheduled time. */
   readonly activeMs?: number | undefined;
-  /** The latest attempt of `last` that returned after a blocked event loop had cost it the lease. */
-  readonly blockedAttempt?: number | undefined;
 }
 
 /** No scheduled run strictly between these two times has ever been started. Gaps are disjoint, and end by `afterMs`. */
@@ -190,7 +188,6 @@ export function parseScheduleRecord(text: string): ScheduleRecord | undefined {
     crashes: isCount(fields['crashes']) ? fields['crashes'] : undefined,
     resumeAtMs: time('resumeAtMs'),
     activeMs: time('activeMs'),
-    blockedAttempt: isCount(fields['blockedAttempt']) ? fields['blockedAttempt'] : undefined,
   };
 }
 
