@@ -112,7 +112,7 @@ function eventOverloads() {
     // A node, replica, map or host. `emit` excludes a real EventEmitter, which has other payloads.
     NodeEvents: `{ on<Each extends keyof NodeEvents>(name: Each, listener: Listener<Each>): unknown; status(): unknown; emit?: never }`,
   };
-  const onOptions = '{ close?: readonly string[]; highWaterMark?: number; lowWaterMark?: number }';
+  const onOptions = '{ close?: readonly string[] }';
   const overloads = Object.entries(emitters).flatMap(([events, emitter]) => {
     const start = `<Name extends keyof ${events}>(emitter: ${emitter}, name: Name, options?: Waiting`;
     return [
