@@ -88,9 +88,13 @@ export class ExpiryTimer {
   #isProposing = false;
   /** A stall, and when this replica first saw it with that number of ticks. */
   #seen: (Stall & { readonly sinceMs: number }) | undefined;
+  readonly #startedMs: number;
+  /** The log's time, and when it may have been reached at the earliest, by the monotonic clock. */
+  #quiet = { logMs: Number.NaN, sinceMs: 0 };
 
   constructor(deps: ExpiryTimerDeps) {
     this.#deps = deps;
+    this.#startedMs = deps.clock.nowMs();
   }
 
   /** Call it when the earliest deadline or the leader may have changed. */
@@ -145,12 +149,19 @@ export class ExpiryTimer {
   }
 
   #isTooQuiet(dateMs: number): boolean {
-    const { clock, nextExpiryMs } = this.#deps.machine;
-    return nextExpiryMs !== undefined && dateMs - clock.logMs >= this.quietMs(nextExpiryMs - clock.logMs);
+    const { clock, machine } = this.#deps;
+    const [nowMs, { logMs }] = [clock.nowMs(), machine.clock];
+    if (logMs !== this.#quiet.logMs) this.#quiet = { logMs, sinceMs: nowMs - TICK_MS };
+    // By the date alone, one that is ahead for a moment would get into the log, and stall its time.
+    const passedMs = Math.min(dateMs - logMs, nowMs - this.#quiet.sinceMs);
+    const { nextExpiryMs } = machine;
+    return nextExpiryMs !== undefined && passedMs >= this.quietMs(nextExpiryMs - logMs);
   }
 
+  /** It begins low after a start, or a replica that keeps restarting would never record any time. */
   protected quietMs(leftMs: number): number {
-    return Math.min(Math.max(QUIET.minMs, QUIET.share * leftMs), QUIET.maxMs);
+    const uptimeMs = this.#quiet.sinceMs - this.#startedMs;
+    return Math.max(QUIET.minMs, Math.min(QUIET.share * leftMs, QUIET.maxMs, uptimeMs));
   }
 
   /** A tick is due when the log's time is ahead of this clock, and the monotonic clock has run for a tick since the last. */

@@ -59,7 +59,13 @@ test('a key that trades its deadline for a longer value, again and again, stops 
 test.each([1, 2])('at machine version %i, a delete does not overtake a write that has to catch up', async (version) => {
   const { replica, machine, state, apply } = loneStore();
   state.machineVersion = version;
-  const store = new MapStore({ replica, machine, clock: {}, maxBytes: 1_000, isDefaultLimit: version === 2 });
+  const store = new MapStore({
+    replica,
+    machine,
+    clock: { nowMs: () => 0 },
+    maxBytes: 1_000,
+    isDefaultLimit: version === 2,
+  });
   const keys = [...'abcdefghij'];
   for (const key of keys) apply({ key, value: { name: 1 } });
   await store.catchUp();

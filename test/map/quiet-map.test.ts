@@ -13,9 +13,10 @@ const timings = { heartbeatIntervalMs: 1_000, electionTimeoutMinMs: 3_000, elect
 
 afterEach(() => void vi.restoreAllMocks());
 
-async function withKey(ids: string, ttlMs: number | undefined) {
+async function withKey(ids: string, ttlMs: number | undefined, uptimeMs = 6 * MINUTE_MS) {
   const cluster = new Cluster();
   const members = await cluster.found(ids, () => ({ timings }));
+  await cluster.run(uptimeMs);
   await cluster.settled(cluster.leader.map.set('key', true, { ttlMs }));
   const setMs = cluster.clock.nowMs();
   const version = async () => (await cluster.settled(cluster.leader.map.list())).version;
@@ -98,6 +99,35 @@ test('a restart of all replicas adds at most five minutes to a long lifetime', a
 test('mutant: without that limit, it adds all the time since the last restart', async () => {
   vi.spyOn(ExpiryTimer.prototype, 'quietMs').mockImplementation((leftMs) => leftMs / 10);
   expect(await movedByRestartMs()).toBeGreaterThanOrEqual(11 * MINUTE_MS);
+});
+
+test('a long key expires although its replica never runs for five minutes', async () => {
+  const { cluster, setMs } = await withKey('a', HOUR_MS, 0);
+  while (cluster.leader.map.peek('key') === true && cluster.clock.nowMs() - setMs < 3 * HOUR_MS) {
+    await cluster.run(4 * MINUTE_MS);
+    await cluster.restart(cluster.leader);
+    await cluster.until(() => cluster.hasLeader);
+    await cluster.write('later');
+  }
+  expect(cluster.clock.nowMs() - setMs).toSatisfy((ms) => ms >= HOUR_MS && ms < 2 * HOUR_MS);
+});
+
+test('a date that is ahead for a few seconds does not reach the log of a quiet map', async () => {
+  const { cluster, members, version } = await withKey('a', MONTH_MS);
+  let date;
+  const start = (options) => {
+    date = clockWithWrongDate(options.clock, 0);
+    return ReplicatedMap.start({ ...options, clock: date.clock });
+  };
+  await cluster.restart(members[0], { release: { start } });
+  await cluster.run(6 * MINUTE_MS);
+  await cluster.write('recent');
+  const before = await version();
+  date.setError(2 * HOUR_MS);
+  await cluster.run(3_000);
+  date.correct();
+  await cluster.run(MINUTE_MS);
+  expect(await version()).toBe(before);
 });
 
 test.each([0, 2 * HOUR_MS, -2 * HOUR_MS])(

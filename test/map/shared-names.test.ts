@@ -15,7 +15,7 @@ const NAME_BYTES = 91;
 async function filled(valueAt: (at: number) => unknown, machineVersion = 2) {
   const { replica, machine, state } = loneStore();
   state.machineVersion = machineVersion;
-  const store = new MapStore({ replica, machine, clock: {}, maxBytes: LIMIT, isDefaultLimit: true });
+  const store = new MapStore({ replica, machine, clock: { nowMs: () => 0 }, maxBytes: LIMIT, isDefaultLimit: true });
   const set = (at: number, value: unknown) =>
     store.write({ key: `${at}`, value }).then(
       () => 'done',

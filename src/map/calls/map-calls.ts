@@ -44,7 +44,7 @@ export interface MapEntry<Value> {
   /** The index of the command that has set the value. No other value of the key ever has the same version. */
   readonly version: number;
   /**
-   * An estimate of when the key expires, in milliseconds since 1970 by the leader's date. It moves later after an outage.
+   * An estimate of when the key expires, in milliseconds since 1970 by the log's time. It moves after an outage or a wrong date.
    * Absent if the key never expires.
    */
   readonly expiresAtMs?: number;
