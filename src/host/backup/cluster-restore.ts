@@ -8,7 +8,7 @@ import { warn } from '../../runtime/warnings.js';
 import { MAX_SLOTS } from '../capacity/pace.js';
 import { barrierNameOf } from '../core/awaited-groups.js';
 import type { Listing } from '../core/catalogue-records.js';
-import { capacityRefusal, pinOf } from '../core/restore-refusals.js';
+import { capacityRefusal, keptPlacement } from '../core/restore-refusals.js';
 import { assertOpen, confirmReachability, type HostParts, lastingRefusal, settlingMs } from '../host-parts.js';
 import type { GroupCalls } from '../operations/group-calls.js';
 import type { RestoreAllOptions } from '../options.js';
@@ -75,9 +75,10 @@ export class ClusterRestore<Group> {
     let backup: HostBackup;
     try {
       const saved = await this.#readAndProtect();
-      // A group that exists keeps its `voters`, which may be newer than the backup.
-      const votersOf = (group: SavedGroup) => pinOf(catalogue.machine.listings.get(group.name)) ?? group.voters;
-      backup = { ...saved, groups: saved.groups.map((group) => ({ ...group, voters: votersOf(group) })) };
+      // A group that exists keeps its `copies` or `voters`, which may be newer than the backup.
+      const { listings } = catalogue.machine;
+      const groups = saved.groups.map((group) => ({ ...group, ...keptPlacement(listings.get(group.name)) }));
+      backup = { ...saved, groups };
       await this.#checkCapacity(backup.groups);
       await forEachAtOnce(backup.groups, FILES_AT_ONCE, async (group) => {
         this.#checkRunning();

@@ -11,7 +11,7 @@ import { type HostTask, RANK, type RationedQueue } from '../capacity/rationed-qu
 import { type CatalogueResult, MAX_LISTED_GROUPS, type Placement, type Restored } from '../core/catalogue-records.js';
 import { restoreOvertaken } from '../core/catalogue-state.js';
 import { placementRefusal, restoreRefusal, upgradeRefusal } from '../core/refusals.js';
-import { pinOf, pinRefusal, unconfirmedStopRefusal } from '../core/restore-refusals.js';
+import { keptPlacement, pinRefusal, unconfirmedStopRefusal } from '../core/restore-refusals.js';
 import { choiceOf, targetVoters, votersAmong } from '../core/target.js';
 import { assertOpen, lastingRefusal, settlingMs } from '../host-parts.js';
 import { parseGroupName, parsePlacement, type RestoreAllOptions, type RestoreGroupOptions } from '../options.js';
@@ -64,8 +64,7 @@ export class GroupRestores<Group> {
     const isDefault = parsePlacement(options) === undefined && options.copies === undefined;
     // A group keeps its `copies` or `voters`, whatever the default of this host is.
     const old = replace && isDefault ? (await catalogue.read({ signal })).listings.get(name) : undefined;
-    const kept = old && { copies: old.copies, voters: pinOf(old) };
-    const { voters, choice, seenIndex } = await calls.checkHosts(name, { ...options, ...kept });
+    const { voters, choice, seenIndex } = await calls.checkHosts(name, { ...options, ...keptPlacement(old) });
     await using backup = await openBackup(file);
     const plan = { name, voters, copies: choice?.copies, seenIndex, replace, force, signal };
     const failure = await this.#restore({ ...plan, file: backup, bytes: backup.bytes });

@@ -1,5 +1,6 @@
 import { GraftError } from '../../base/errors.js';
 import { describe, type NodeId } from '../../base/names.js';
+import { quorumSize } from '../../base/quorum.js';
 import type { Listing } from './catalogue-records.js';
 import type { HostFacts } from './host-io.js';
 import { knownVoters, placementRefusal } from './refusals.js';
@@ -20,9 +21,11 @@ export function unconfirmedStopRefusal(facts: HostFacts, name: string): GraftErr
   return discardRefusal(facts, name, 'replaced') ?? silenceRefusal(facts, name, 'replaced', voters);
 }
 
-/** The `voters` that the user has given to a group. They include removed hosts, or a restore would hide that it lacks copies. */
-export function pinOf(listing: Listing | undefined): readonly NodeId[] | undefined {
-  return listing?.copies === undefined ? (listing?.policy ?? listing?.voters) : undefined;
+/** The `copies` or `voters` that a group keeps when a restore replaces it. Undefined if it has neither. */
+export function keptPlacement(listing: Listing | undefined): Pick<Listing, 'copies' | 'voters'> | undefined {
+  if (listing?.voters === undefined) return undefined;
+  const { copies, voters } = listing;
+  return { copies, voters: copies === undefined ? voters : undefined };
 }
 
 /**
@@ -39,8 +42,14 @@ export function pinRefusal(facts: HostFacts, name: string, voters: readonly Node
     const why = `it is pinned to ${pinned.join(', ')}, which could go on serving it beside a copy on other hosts`;
     return refuse(why, 'Give those as voters, or remove() the group first');
   }
-  if (knownVoters(facts, listing).every((id) => pinned.includes(id))) return undefined;
-  return refuse(`it is still moving to ${pinned.join(', ')}`, 'Let the move finish, or remove() the group first');
+  // The restoring host stops its old replica too. It still votes in a group that it restored while a pinned host was down.
+  const current = knownVoters(facts, listing);
+  const hasOtherVoters = current.some((id) => id !== facts.id && !pinned.includes(id));
+  const minority = pinned.length - quorumSize(pinned.length);
+  if (!hasOtherVoters && minority < quorumSize(current.length)) return undefined;
+  const why = `its voters are ${current.toSorted().join(', ')}, and not yet ${pinned.join(', ')}, so it could go on serving if hosts are cut off`;
+  const advice = 'Start the hosts that are down, and wait for their copies. Or stop its clients, and give force: true';
+  return refuse(why, advice);
 }
 
 function silenceRefusal(

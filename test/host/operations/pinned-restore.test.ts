@@ -26,7 +26,8 @@ async function pinned(options = {}, voters = PIN) {
   const backup = await backupOf(hosts, voters[0], 'tenant');
   await write(hosts, voters[0], 'tenant', 'live');
   await hosts.handTo('a');
-  const restore = (more = {}) => hosts.settle(hosts.host('a').restore('tenant', backup, { replace: true, ...more }));
+  const restore = (more = {}, id = 'a') =>
+    hosts.settle(hosts.host(id).restore('tenant', backup, { replace: true, ...more }));
   return { hosts, restore };
 }
 
@@ -51,14 +52,82 @@ test.each([
   await expectPlan(hosts, 'tenant', 'saved', PIN);
 });
 
-test('after one of the voters has been removed, the remaining ones must be given', async () => {
+test.each([
+  ['restore', false],
+  ['restore', true],
+  ['restoreAll', false],
+  ['restoreAll', true],
+])('after a voter has been removed, %s() with force: %s keeps the remaining ones', async (call, force) => {
   const { hosts, restore } = await pinned();
+  const { directory } = await backUp(hosts, 'a');
   await hosts.settle(hosts.host('a').members.remove('e'));
   hosts.kill('e');
-  await expect(restore()).rejects.toMatchObject(errorWith('UNKNOWN_MEMBER', /"e"/));
-  await restore({ voters: ['c', 'd'] });
+  if (call === 'restore') await restore({ force });
+  else {
+    const result = await restoreAll(hosts, 'a', directory, { replace: true, force });
+    expect(result).toMatchObject({ restored: ['tenant'], failed: [], unpinned: [] });
+  }
+  await hosts.clock.advance(10_000);
   await untilPlaced(hosts, 'tenant', ['c', 'd']);
+});
+
+test.each([{ copies: 1 }, { voters: ['a'] }])(
+  'restoreAll() keeps the copies that a group was given after a backup with %j',
+  async (placement) => {
+    const hosts = await Hosts.start({}, FIVE_HOSTS);
+    await write(hosts, 'a', 'tenant', 'saved', placement);
+    const { directory } = await backUp(hosts, 'a');
+    await hosts.settle(hosts.host('a').move('tenant', { copies: 3 }));
+    await hosts.clock.advance(10_000);
+    expect(await restoreAll(hosts, 'a', directory, { replace: true })).toMatchObject({ restored: ['tenant'] });
+    await hosts.clock.advance(10_000);
+    expect((await hosts.settle(hosts.host('a').locate('tenant'))).hosts).toHaveLength(3);
+  },
+);
+
+/** Host e is down, so host a still votes in the group that it has restored. */
+async function restoredWithoutE() {
+  const { hosts, restore } = await pinned();
+  hosts.kill('e');
+  await hosts.clock.advance(FAILOVER_MS);
+  await restore();
+  await hosts.clock.advance(10_000);
+  await write(hosts, 'c', 'tenant', 'live');
+  return { hosts, restore };
+}
+
+test('while a voter is down, the same host can repeat a restore', async () => {
+  const { hosts, restore } = await restoredWithoutE();
+  await restore();
   await expectPlan(hosts, 'tenant', 'saved', ['c', 'd']);
+  await hosts.start('e');
+  await untilPlaced(hosts, 'tenant', PIN);
+});
+
+test('the old group has no quorum if that voter returns during the repeated restore, and another is cut off', async () => {
+  const { hosts, restore } = await restoredWithoutE();
+  await hosts.handTo('c', 'tenant');
+  const old = hosts.host('c').peek('tenant');
+  beforeCommand('stage', async () => {
+    for (const id of 'abde') hosts.cut('c', id);
+    await hosts.start('e');
+  });
+  await restore();
+  expect(await outcomeOf(hosts.settle(old.set('plan', 'lost')))).not.toBe('ok');
+});
+
+test('while a voter is down, a restore on a second host outside the voters needs force', async () => {
+  const { hosts, restore } = await restoredWithoutE();
+  await expect(restore({}, 'b')).rejects.toMatchObject(errorWith('UNSAFE_CHANGE', /are a, c, d,.*force: true/));
+  await restore({ force: true }, 'b');
+  await expectPlan(hosts, 'tenant', 'saved', ['c', 'd']);
+});
+
+test('a restore is refused while the only voter could serve without the ones that are being added', async () => {
+  const { hosts, restore } = await pinned({}, ['c']);
+  for (const id of 'de') hosts.cut('c', id);
+  await hosts.settle(hosts.host('a').move('tenant', { voters: PIN }));
+  await expect(restore()).rejects.toMatchObject(errorWith('UNSAFE_CHANGE', /are c, and not yet c, d, e/));
 });
 
 test('restoreAll() keeps the voters that a group was given after the backup', async () => {
@@ -91,7 +160,7 @@ test('a restore is refused while the group is moving to its voters', async () =>
   const { hosts, restore } = await pinned({ start: gate.start });
   gate.hold('b');
   await hosts.settle(hosts.host('a').move('tenant', { voters: ['b'] }));
-  await expect(restore()).rejects.toMatchObject(errorWith('UNSAFE_CHANGE', /still moving/));
+  await expect(restore()).rejects.toMatchObject(errorWith('UNSAFE_CHANGE', /not yet b/));
   gate.release('b');
   await untilPlaced(hosts, 'tenant', ['b']);
   expect(await outcomeOf(restore())).toBe('ok');

@@ -66,8 +66,6 @@ test('a backup of an under-replicated group does not pass its last host off as i
   const [a, directory] = [hosts.host('a'), await scratchDirectory()];
   await hosts.settle(a.members.remove('c'));
   await settle(hosts, a.backup(directory));
-  const failed = [{ name: 'tenant', code: 'UNSAFE_CHANGE' }];
-  expect(await settle(hosts, a.restoreAll(directory, { replace: true }))).toMatchObject({ failed });
   await hosts.settle(a.remove('tenant'));
   expect(await settle(hosts, a.restoreAll(directory))).toMatchObject({ unpinned: ['tenant'] });
   await untilPlaced(hosts, 'tenant', ['a', 'b']);
