@@ -44,6 +44,31 @@ describe.each(['a', 'abc', 'abcde'])('work throws on all of the replicas %s', (i
   });
 });
 
+test.each([
+  ['a loop around lead()', undefined],
+  ['retry with a pause of 1 ms', { firstPauseMs: 1, longestPauseMs: 1 }],
+])('%s runs failing work at most once per election timeout in one term', async (_how, retry) => {
+  const cluster = new Cluster();
+  const [{ map }] = await cluster.found('a');
+  const work = vi.fn(() => Promise.reject(new Error('a bad row')));
+  const leadAgain = () => {
+    if (work.mock.calls.length < 1_000) map.replica.lead(work, { retry }).catch(leadAgain);
+  };
+  leadAgain();
+  expect(await longestWithoutLeaderMs(cluster, 5_000)).toBe(0);
+  expect(work.mock.calls.length).toBeGreaterThan(2);
+  expect(work.mock.calls.length).toBeLessThanOrEqual(11);
+});
+
+test('lead() rejects with the failure if the replica closes during that pause', async () => {
+  const cluster = new Cluster();
+  const [{ map }] = await cluster.found('a');
+  const outcome = map.replica.lead(() => Promise.reject(new Error('a bad row'))).catch(({ code }) => code);
+  await cluster.run(20);
+  await cluster.settled(map.close());
+  expect(await outcome).toBe('WORK_FAILED');
+});
+
 test('mutant: replicas that back off like nodes have no leader for most of the time', async () => {
   vi.spyOn(ReplicaShell.prototype, 'needsLeader', 'get').mockReturnValue(false);
   const { cluster } = await failing('abc', true);

@@ -61,18 +61,21 @@ export class Eligibility {
 
   /**
    * Records the state of the work under `lead()`. Resolves when the node has acted on it: after a failure, when another
-   * node leads or none could be found.
+   * node leads or none could be found, or after an election timeout if this one keeps leading.
    */
   async noteWork(work: WorkStatus): Promise<void> {
     const hasJustFailed = work.failures > this.#work.failures;
     this.#work = work;
-    const { elector, leadershipTransfer, needsLeader } = this.#options;
-    if (hasJustFailed && elector.state === 'LEADER') {
-      if (needsLeader && !elector.mayHandOver()) this.#isLastResort = true;
-      // Other work under `lead()` is drained before stepping down (rule 9, leadership transfer).
-      else await leadershipTransfer.stepDown(elector.term, () => this.update());
-    }
+    const { elector, leadershipTransfer, loop, needsLeader } = this.#options;
+    const hasFailedAsLeader = hasJustFailed && elector.state === 'LEADER';
+    const keepsLeading = hasFailedAsLeader && needsLeader && !elector.mayHandOver();
+    if (keepsLeading) this.#isLastResort = true;
+    // Other work under `lead()` is drained before stepping down (rule 9, leadership transfer).
+    else if (hasFailedAsLeader) await leadershipTransfer.stepDown(elector.term, () => this.update());
     this.update();
+    if (!keepsLeading) return;
+    // No election separates this run from the next, so a loop around `lead()` would otherwise block the event loop.
+    await new Promise<void>((resolve) => loop.timer.setTimer(elector.settings.timings.electionTimeoutMinMs, resolve));
   }
 
   /** A last resort ends when another node leads, or when the leader is lost. */
