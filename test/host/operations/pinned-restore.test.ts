@@ -104,6 +104,16 @@ test('while a voter is down, the same host can repeat a restore', async () => {
   await untilPlaced(hosts, 'tenant', PIN);
 });
 
+test('while a voter is down, a restore on another voter leaves no copy elsewhere, and any host can repeat it', async () => {
+  const { hosts, restore } = await pinned();
+  hosts.kill('e');
+  await hosts.clock.advance(FAILOVER_MS);
+  await restore({}, 'c');
+  await hosts.clock.advance(10_000);
+  expect([...'abcd'].filter((id) => hosts.host(id).peek('tenant') !== undefined)).toEqual(['c', 'd']);
+  expect(await outcomeOf(restore({}, 'b'))).toBe('ok');
+});
+
 test('the old group has no quorum if that voter returns during the repeated restore, and another is cut off', async () => {
   const { hosts, restore } = await restoredWithoutE();
   await hosts.handTo('c', 'tenant');
@@ -128,6 +138,18 @@ test('a restore is refused while the only voter could serve without the ones tha
   for (const id of 'de') hosts.cut('c', id);
   await hosts.settle(hosts.host('a').move('tenant', { voters: PIN }));
   await expect(restore()).rejects.toMatchObject(errorWith('UNSAFE_CHANGE', /are c, and not yet c, d, e/));
+});
+
+test('mutant: without that refusal, the only voter acknowledges a write after the restore', async () => {
+  vi.spyOn(GroupRestores.prototype, 'findPinRefusal').mockResolvedValue(undefined);
+  const { hosts, restore } = await pinned({}, ['c']);
+  for (const id of 'de') hosts.cut('c', id);
+  await hosts.settle(hosts.host('a').move('tenant', { voters: PIN }));
+  const old = hosts.host('c').peek('tenant');
+  beforeCommand('stage', () => hosts.cut('a', 'c'));
+  await restore();
+  await hosts.settle(old.set('plan', 'acknowledged'));
+  await expectPlan(hosts, 'tenant', 'saved', ['d']);
 });
 
 test('restoreAll() keeps the voters that a group was given after the backup', async () => {

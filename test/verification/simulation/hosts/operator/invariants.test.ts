@@ -110,6 +110,17 @@ test('only a removal before the upgrade may go unreported', () => {
   expect(accepts(targets, { hosts: 'a', holders: 'a' })).toBe(false);
 });
 
+test.each([true, false])('a restore forgets a removed voter only if the removal came first: %s', (isFirst) => {
+  const world = createWorld();
+  const targets = new Targets(world);
+  targets.request('g', ['a', 'b', 'c'])('applied');
+  if (isFirst) targets.noteLeaving('c');
+  world.nowMs += 1;
+  targets.request('g', undefined, undefined, { replace: true })('applied');
+  if (!isFirst) targets.noteLeaving('c');
+  expect(accepts(targets, { hosts: 'abd', holders: 'ab' })).toBe(isFirst);
+});
+
 function accepts(targets, { hosts, holders, isReported = false }) {
   const status = () => ({ unhealthy: isReported ? [{ name: 'g', problem: 'underReplicated' }] : [] });
   const machines = [...hosts].map((id) => ({ id, host: { status, peek: () => holders.includes(id) || undefined } }));

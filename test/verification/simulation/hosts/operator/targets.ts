@@ -20,6 +20,8 @@ interface Request {
 export class Targets {
   readonly #world: HostReports;
   readonly #requests = new Set<Request>();
+  /** The hosts whose removal has been requested. */
+  readonly #leaving = new Set<string>();
 
   constructor(world: HostReports) {
     this.#world = world;
@@ -42,6 +44,7 @@ export class Targets {
       if (voters !== undefined && other.endedAtMs === Infinity) other.keptVoters?.add(voters);
     }
     this.#requests.add(request);
+    for (const id of this.#leaving) this.noteLeaving(id);
     return (outcome) => {
       request.endedAtMs = this.#world.nowMs;
       if (outcome === 'refused') this.#requests.delete(request);
@@ -59,6 +62,18 @@ export class Targets {
         ids.some((id) => forgotten.has(id)) ? [ids, ids.filter((id) => !forgotten.has(id))] : [ids],
       ),
     );
+  }
+
+  /** A restore keeps the present `voters`, which may lack a host whose removal began before the restore ended. */
+  noteLeaving(id: string): void {
+    this.#leaving.add(id);
+    for (const { keptVoters, endedAtMs } of this.#requests) {
+      if (keptVoters === undefined || endedAtMs !== Infinity) continue;
+      for (const ids of [...keptVoters]) {
+        const rest = ids.filter((each) => each !== id);
+        if (!keptVoters.values().some((each) => each.join() === rest.join())) keptVoters.add(rest);
+      }
+    }
   }
 
   /** Rule G31: a removal that begins before the catalogue's upgrade shortens `voters` without a record, as in release 0.3. */

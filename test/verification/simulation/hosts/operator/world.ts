@@ -52,6 +52,11 @@ export class OperatorWorld extends HostWorld {
     this.#countdowns = this.#countdowns.filter(({ syncs }) => syncs > 0);
   }
 
+  override removeHost(by: HostMachine['host'], id: string): Promise<void> {
+    this.targets.noteLeaving(id);
+    return super.removeHost(by, id);
+  }
+
   /** Makes a call on a host, unless that is down. Never rejects, and never resolves if the host dies. */
   async call({ process }: HostMachine, what: string, call: (host: Host) => Promise<unknown>): Promise<void> {
     if (process === undefined) return;
