@@ -114,7 +114,7 @@ test('a long key expires although its replica never runs for five minutes', asyn
 
 test('a date that is ahead for a few seconds does not reach the log of a quiet map', async () => {
   const { cluster, members, version } = await withKey('a', MONTH_MS);
-  let date;
+  let date: ReturnType<typeof clockWithWrongDate>;
   const start = (options) => {
     date = clockWithWrongDate(options.clock, 0);
     return ReplicatedMap.start({ ...options, clock: date.clock });
