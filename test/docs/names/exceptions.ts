@@ -5,7 +5,7 @@ const BY_ORIGIN = {
     process.on() process.once() requestCert`,
   'npm, TypeScript and bundlers': `--allow-git --external --format -g EALLOWGIT ERR_PNPM_GIT_DEP_PREPARE_NOT_ALLOWED allowScripts
     commonjs esnext node16 nodenext onlyBuiltDependencies prepare skipLibCheck`,
-  'operating systems and supervisors': `--init -i CAP_DAC_OVERRIDE CAP_FOWNER F_FULLFSYNC ReadWritePaths TMPDIR maxslewrate mv
+  'operating systems and supervisors': `--init --no-treekill -i CAP_DAC_OVERRIDE CAP_FOWNER F_FULLFSYNC KillMode ReadWritePaths TMPDIR maxslewrate mv
     nohup ps`,
   HTTP: 'Authorization DELETE ETag HEAD Link PATCH PUT',
   TLS: 'CERT_HAS_EXPIRED clientAuth serverAuth socket.authorizationError tlsClientError',
