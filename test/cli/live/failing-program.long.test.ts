@@ -50,7 +50,7 @@ test('if the folder of the program is gone, another node runs it, and status sho
   await rename(join(folder, id), join(folder, 'gone'));
   process.kill(Number(/works as (\d+)/.exec(first.stdout)?.[1]), 'SIGKILL');
   await second.says(/works/);
-  await first.logs(/failed 5 times in a row, the last time with spawn .*worker ENOENT; .* campaigns again/);
+  await first.logs(/failed 5 times in a row, the last time with spawn .*worker ENOENT; .* backs off for/);
   await using client = clientOf('moved');
   const { leader, troubles } = await client.status();
   expect(leader).toBe(id === 'a' ? 'b' : 'a');
