@@ -49,7 +49,8 @@ export class WrittenCheck {
       const { place, bytes } = sample;
       const range = { position: place.at + HEADER_BYTES, length: bytes.length };
       const found = await unlessMissing(this.#fs.readAt(place.segment, range));
-      if (found === undefined || Buffer.compare(found, bytes) !== 0) {
+      // Here `Buffer.compare` can abort Node.js 26, with "Lazy deopt after a fast API call with return value is unsupported".
+      if (found === undefined || bytes.some((byte, at) => byte !== found[at])) {
         throw new Error(`${place.segment} was removed, truncated or replaced`);
       }
     }
