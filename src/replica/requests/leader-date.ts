@@ -1,4 +1,5 @@
 import { type Clock, dateAndSteps } from '../../runtime/clock.js';
+import { UPTIME_STEP_MS } from '../../runtime/machine-clocks.js';
 import type { LogRecord } from '../core/replication/log.js';
 import type { ReplicatedState } from '../machine/replicated-state.js';
 import { machineVersionIn } from '../wire/codec.js';
@@ -91,6 +92,7 @@ export class LeaderDate {
       if (!isConfirmed) return { dateMs: dateMs - stepMs, stepMs: 0, stepsMs: this.#believedStepsMs };
     }
     this.#withheldSinceMs = undefined;
-    return { dateMs, stepMs, stepsMs };
+    // The stepless clock attributes up to the uptime's resolution to a suspension, which would shorten lifetimes.
+    return { dateMs, stepMs: stepMs > 0 && this.#log.isMap ? stepMs + UPTIME_STEP_MS : stepMs, stepsMs };
   }
 }

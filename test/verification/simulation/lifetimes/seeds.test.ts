@@ -6,3 +6,7 @@ import { LIFETIME_SCENARIO } from './scenario.js';
 test.each([1, 2, 3])('seed %i: keys expire in time, and never early', async (seed) => {
   expect((await runScenario(LIFETIME_SCENARIO, seed)).breach).toBeUndefined();
 });
+
+test('a step of the clock that is measured too small does not expire a key 8 ms early', async () => {
+  expect((await runScenario(LIFETIME_SCENARIO, 362)).breach).toBeUndefined();
+});
