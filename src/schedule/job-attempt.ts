@@ -3,6 +3,7 @@ import { bindContext } from '../runtime/async-context.js';
 import type { Timer, Timers } from '../runtime/clock.js';
 import { ChildSignal, onAbort } from '../runtime/timeouts.js';
 import type { Leadership } from '../runtime/work/leader-task.js';
+import { sleepOrThrow } from '../runtime/work/sleep.js';
 import type { RunStatus } from './core/schedule.js';
 import { RunInterrupted, type ScheduledJob, type ScheduledRun } from './options.js';
 
@@ -62,7 +63,7 @@ export async function attemptJob(
         lost.abort(reason);
       };
       if (timeoutMs !== undefined) timers.push(clock.setTimer(timeoutMs, bindContext(expire)));
-      const call = (): unknown => job(controls.runFor(status));
+      const call = (): unknown => job(controls.runFor(status, clock));
       Promise.resolve(track === undefined ? call() : track(call, lost.signal)).then(resolve, reject);
     });
     if (timeout !== undefined) throw timeout;
@@ -101,14 +102,14 @@ class RunControls {
   }
 
   /**
-   * No request reaches a job that has never taken a signal, nor seen `isLeader()` return false. Its success must count:
-   * one that blocks the event loop loses the lease in every attempt, and would do all its work `maxAttempts` times.
+   * No request reaches a job that has never taken a signal, called `sleep()`, or seen `isLeader()` return false. Its success
+   * must count: one that blocks the event loop loses the lease in every attempt, and would do all its work `maxAttempts` times.
    */
   get wasAskedToStop(): boolean {
     return this.#wasDenied || [...this.#takenSignals].some(({ aborted }) => aborted);
   }
 
-  runFor({ atMs, attempt }: RunStatus): ScheduledRun {
+  runFor({ atMs, attempt, isManual }: RunStatus, timers: Timers): ScheduledRun {
     const take = ({ signal }: ChildSignal): AbortSignal => {
       this.#takenSignals.add(signal);
       return signal;
@@ -122,8 +123,10 @@ class RunControls {
     return {
       scheduledAt: new Date(atMs),
       attempt,
+      isManual: isManual === true,
       term: this.#leadership.term,
       isLeader,
+      sleep: (ms) => sleepOrThrow(timers, ms, take(stop)),
       get signal(): AbortSignal {
         return take(stop);
       },

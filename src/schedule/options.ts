@@ -30,6 +30,8 @@ export interface ScheduledRun extends Omit<Leadership, 'setFailing'> {
   readonly scheduledAt: Date;
   /** 1, or more if the run has failed or was interrupted before. */
   readonly attempt: number;
+  /** Whether `trigger()` has requested this run. */
+  readonly isManual: boolean;
 }
 
 /**

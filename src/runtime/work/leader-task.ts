@@ -5,6 +5,7 @@ import type { WorkState } from '../../base/states.js';
 import { AsyncContext } from '../async-context.js';
 import type { Timers } from '../clock.js';
 import { within } from '../timeouts.js';
+import { sleepOrThrow } from './sleep.js';
 
 /** A leadership, as the work under `lead()` receives it. */
 export interface Leadership {
@@ -26,6 +27,11 @@ export interface Leadership {
    * It stays true while a transfer waits for the work, so that work in progress can finish.
    */
   readonly isLeader: () => boolean;
+  /**
+   * Waits `ms` milliseconds, from 0 to 2^31 - 1, on the instance's clock, which a test can simulate. Rejects with the reason
+   * of {@link signal} as soon as that aborts; let that error end the work. Rejects with `INVALID_OPTION` for any other `ms`.
+   */
+  readonly sleep: (ms: number) => Promise<void>;
   /**
    * Shows in `status().work` that this work is running but makes no progress (`failing`), or has recovered. This is for
    * operators and alerts, and does not end leadership. To step down, throw.
@@ -207,6 +213,7 @@ export class LeaderTask {
         signal,
         lost,
         isLeader: () => this.#deps.isLeader(term),
+        sleep: (ms) => sleepOrThrow(this.#deps.timers, ms, signal),
         setFailing: (isFailing, reason?: string) => this.#setFailing(isFailing, reason, signal),
       };
       await this.#context.run(() => this.#work(leadership));
