@@ -16,7 +16,7 @@ export interface SimulatedClockOptions {
   /** The initial value of monotonic time, in milliseconds. Default 0. */
   readonly startMs?: number;
   /** The initial value of wall time, in milliseconds since 1970. Default 2024-01-01T00:00:00Z. */
-  readonly wallStartMs?: number;
+  readonly wallStartMs?: number | undefined;
 }
 
 /**

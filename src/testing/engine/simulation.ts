@@ -42,13 +42,13 @@ const STEP = Object.freeze({ kind: 'step' });
  * A scenario extends this class with its machines, and with any faults and events of its own.
  */
 export abstract class Simulation<
-  Plan extends { readonly seed: number; readonly network: NetworkPlan },
+  Plan extends { readonly seed: number; readonly network: NetworkPlan; readonly wallStartMs?: number | undefined },
   Fault extends { readonly kind: string },
   Event extends Occurrence,
   View extends { readonly nowMs: number },
 > {
   readonly plan: Plan;
-  readonly clock = new SimulatedClock();
+  readonly clock: SimulatedClock;
   readonly network: MemoryNetwork;
   /** What the scenario passes to its machines. */
   protected readonly deps: MachineDeps<Plan, Event>;
@@ -66,9 +66,10 @@ export abstract class Simulation<
     observers: Observers<Event | EngineEvent<Fault | CommonFault>, View>,
     networkRng = derivedRng(plan.seed, 'network'),
   ) {
-    const { clock } = this;
+    const clock = new SimulatedClock({ wallStartMs: plan.wallStartMs });
     const network = new MemoryNetwork({ clock, rng: networkRng });
     this.plan = plan;
+    this.clock = clock;
     this.network = network;
     this.deps = { plan, clock, network, emit: (event) => this.emit(event), abort: (cause) => this.abort(cause) };
     this.#monitor = new Monitor(observers);

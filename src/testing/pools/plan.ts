@@ -1,6 +1,7 @@
+import { isDate } from 'node:util/types';
 import { GraftError } from '../../base/errors.js';
 import { describe, parseNodeId } from '../../base/names.js';
-import type { OptionNames } from '../../base/options.js';
+import { checkValue, type OptionNames, type OptionRule } from '../../base/options.js';
 import {
   type CommonFault,
   type DiskPlan,
@@ -15,6 +16,8 @@ import {
 /** Everything that a seed decides about a world of a pool before anything happens in it. It is plain data. */
 export interface PoolPlan {
   readonly seed: number;
+  /** The date at which the world begins, in milliseconds since 1970. Default: that of a `SimulatedClock`. */
+  readonly wallStartMs?: number | undefined;
   /** The name of the pool. */
   readonly pool: string;
   readonly voters: readonly VoterPlan[];
@@ -98,6 +101,8 @@ export type VoterChange =
 export interface CalmPoolPlanOptions {
   /** The seed of everything that is drawn. Default 1. */
   readonly seed?: number;
+  /** The date and time at which the world begins. Default 2024-01-01T00:00:00Z. */
+  readonly startDate?: Date;
   /**
    * The number of instances of the application, which are then called `m1`, `m2` and so on, or their ids. Default 3.
    */
@@ -116,12 +121,18 @@ export interface CalmPoolPlanOptions {
 
 export const CALM_POOL_OPTIONS: OptionNames<CalmPoolPlanOptions> = {
   seed: true,
+  startDate: true,
   members: true,
   voters: true,
   pool: true,
   promiseMs: true,
   rates: true,
   weather: true,
+};
+
+const START_DATE: OptionRule = {
+  accepts: (value) => value === undefined || (isDate(value) && value.getUTCFullYear() > 1970),
+  advice: "give a valid Date after the year 1970, such as new Date('2027-03-01T02:59:50Z')",
 };
 
 /**
@@ -137,6 +148,7 @@ export function calmPoolPlan(options: CalmPoolPlanOptions = {}): PoolPlan {
   };
   const plan: PoolPlan = {
     seed,
+    wallStartMs: checkValue('startDate', options.startDate, START_DATE)?.getTime(),
     pool,
     voters: machinesOf(voters, 'v'),
     members: machinesOf(members, 'm').map((machine) => ({ ...machine, elections: [], drainMs: 0 })),
