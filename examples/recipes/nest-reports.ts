@@ -1,33 +1,33 @@
-// A NestJS provider that takes part in an election. nest-service.ts starts it.
+// A NestJS provider that joins a pool on PostgreSQL. nest-service.ts starts it. Install `pg`, set DATABASE_URL, and run any
+// number of copies. With Prisma or Drizzle, add `postgresSchema: 'graft'`, since they offer to drop unknown tables in `public`.
 import { Injectable, Logger, type OnModuleDestroy } from '@nestjs/common';
-import { Node } from 'graft-election';
-import { NatsRpcDriver } from 'graft-election/nats';
+import { Pool } from 'graft-election/pool';
 import { polling } from './polling.js';
 
 @Injectable()
 export class Reports implements OnModuleDestroy {
   readonly #closing = new AbortController();
-  #node: Node | undefined;
+  #pool: Pool | undefined;
 
-  get leader(): string | undefined {
-    return this.#node?.leader;
+  get isLeader(): boolean {
+    return this.#pool?.isLeader('reports') ?? false;
   }
 
   /** Call it when the server listens. */
-  async start(id: string): Promise<void> {
-    const node = await Node.start({
-      cluster: { name: 'reports', voters: ['a', 'b', 'c'] },
-      id,
-      rpc: new NatsRpcDriver({ servers: process.env['NATS_URL'] ?? 'nats://127.0.0.1:4222' }),
-      log: `./graft-${id}.vote`,
+  async start(): Promise<void> {
+    const { DATABASE_URL } = process.env;
+    if (!DATABASE_URL) throw new Error('set DATABASE_URL');
+    this.#pool = await Pool.join({
+      name: 'orders',
+      postgres: DATABASE_URL,
       logger: new Logger(Reports.name),
       signal: this.#closing.signal,
     }).catch((error) => {
       if (!this.#closing.signal.aborted) throw error;
       return undefined;
     });
-    this.#node = node;
-    void node?.lead(
+    void this.#pool?.lead(
+      'reports',
       polling(60_000, ({ token }) => this.#send(token)),
       { retry: true },
     );
@@ -35,8 +35,8 @@ export class Reports implements OnModuleDestroy {
 
   /** The first shutdown hook, so the dependencies of the work are still open. */
   async onModuleDestroy(): Promise<void> {
-    this.#closing.abort(); // a node that is still starting would otherwise lead afterwards
-    await this.#node?.close();
+    this.#closing.abort(); // a member that is still joining would otherwise lead afterwards
+    await this.#pool?.close();
   }
 
   async #send(token: number): Promise<void> {

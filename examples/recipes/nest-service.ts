@@ -8,9 +8,9 @@ import { Reports } from './nest-reports.js';
 class LeaderController {
   constructor(@Inject(Reports) private readonly reports: Reports) {}
 
-  @Get('leader')
-  leader() {
-    return { leader: this.reports.leader ?? null };
+  @Get()
+  status() {
+    return { leads: this.reports.isLeader };
   }
 }
 
@@ -20,4 +20,4 @@ class AppModule {}
 const app = await NestFactory.create(AppModule);
 app.enableShutdownHooks(); // SIGTERM calls onModuleDestroy
 await app.listen(process.env['PORT'] ?? 3000);
-await app.get(Reports).start(process.env['NODE_ID'] ?? 'a');
+await app.get(Reports).start();

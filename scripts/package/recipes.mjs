@@ -3,7 +3,9 @@ import { cpSync, readdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { freePort, freePorts } from '../harness/ports.mjs';
+import { PostgresServer } from '../harness/postgres-server.mjs';
 import { Subprocess } from '../harness/subprocess.mjs';
+import { ensurePostgres } from '../install/ensure-postgres.mjs';
 import { check, expectEqual } from './check.mjs';
 import { compile, NEWEST } from './typescript.mjs';
 import { pinned, project, UserProject } from './user-project.mjs';
@@ -58,8 +60,12 @@ export async function checkRecipes(user, server) {
   await check('recipe fastify-pool-service: of three copies one leads; when it is told to end, another one does', () =>
     checkPoolService(user, env),
   );
-  await check('recipe nest-reports: three services agree who leads, and end when they are told to', () =>
-    checkService(user, 'out/nest-service.js', env),
+  await check(
+    'recipe nest-reports: of three copies on PostgreSQL one leads; when it is told to end, another one does',
+    async () => {
+      await using postgres = await PostgresServer.start(await ensurePostgres());
+      await checkCopies(user, 'out/nest-service.js', { DATABASE_URL: postgres.url });
+    },
   );
   await check('the Fastify and NestJS services end when they are told to during their start', () =>
     checkEarlyEnd(user),
@@ -90,7 +96,7 @@ async function checkLocks(user, env) {
 }
 
 /** Runs `program` as a, b and c, and asks each who leads. All answer at `health` then, and a also when it is alone. */
-async function checkService(user, program, env, health = '/leader') {
+async function checkService(user, program, env, health) {
   const ports = await freePorts(3);
   const services = ['a', 'b', 'c'].map((id, index) =>
     start(user, program, { ...env, PORT: String(ports[index]), NODE_ID: id }),
@@ -120,40 +126,45 @@ async function checkPoolService(user, env) {
   const voters = ids.map((id) =>
     start(user, GRAFT, env, ['voters', '--id', id, '--voters', ids.join(','), '--dir', `./${id}`]),
   );
-  const copies = await Promise.all(
-    ids.map(async () => {
-      const port = await freePort();
-      return { port, child: start(user, 'out/fastify-pool-service.js', { ...env, PORT: String(port) }) };
-    }),
-  );
+  await endingAll(voters, () => checkCopies(user, 'out/fastify-pool-service.js', env));
+}
+
+/** Runs three copies of a pool's member. One leads and works, and after its SIGTERM another one does. */
+async function checkCopies(user, program, env) {
+  const ports = await freePorts(3);
+  const copies = ports.map((port) => ({ port, child: start(user, program, { ...env, PORT: String(port) }) }));
   const leads = async ({ port }) => (await (await fetch(`http://127.0.0.1:${port}/`)).json()).leads;
-  const oneOf = async (among) => {
-    const answers = await Promise.all(among.map(leads)).catch(() => []);
-    return answers.filter((answer) => answer).length === 1 ? among[answers.indexOf(true)] : undefined;
-  };
-  const services = [...voters, ...copies.map(({ child }) => child)];
-  await endingAll(services, async () => {
+  const services = copies.map(({ child }) => child);
+  const untilOneWorks = async (among) => {
     let leader;
     await until(services, async () => {
-      leader = await oneOf(copies);
-      return leader !== undefined;
+      const answers = await Promise.all(among.map(leads)).catch(() => []);
+      leader = answers.filter((answer) => answer).length === 1 ? among[answers.indexOf(true)] : undefined;
+      return leader?.child.output.includes('reports are sent with token');
     });
+    return leader;
+  };
+  await endingAll(services, async () => {
+    const leader = await untilOneWorks(copies);
     leader.child.signal('SIGTERM');
-    await until(services, async () => (await oneOf(copies.filter((each) => each !== leader))) !== undefined);
+    await untilOneWorks(copies.filter((each) => each !== leader));
+    // A second SIGTERM would cut its shutdown short.
+    await leader.child.ended;
   });
 }
 
-/** The signal comes while they wait for NATS. Only NestJS may exit by it, since a container's first process cannot. */
+/** The signal comes while they wait for their server. Only NestJS may exit by it, since a container's first process cannot. */
 async function checkEarlyEnd(user) {
-  const silentNats = createServer((socket) => socket.on('error', () => undefined)).listen(0, '127.0.0.1');
-  await once(silentNats.unref(), 'listening');
-  const NATS_URL = `nats://127.0.0.1:${silentNats.address().port}`;
+  const silent = createServer((socket) => socket.on('error', () => undefined)).listen(0, '127.0.0.1');
+  await once(silent.unref(), 'listening');
+  const address = `127.0.0.1:${silent.address().port}`;
+  const env = { NATS_URL: `nats://${address}`, DATABASE_URL: `postgres://app@${address}/orders` };
   for (const [name, end] of Object.entries({ fastify: 0, 'fastify-pool': 0, nest: 'SIGTERM' })) {
-    const service = start(user, `out/${name}-service.js`, { NATS_URL, PORT: String(await freePort()) });
-    await service.waitFor('a connection to NATS', once(silentNats, 'connection'));
+    const service = start(user, `out/${name}-service.js`, { ...env, PORT: String(await freePort()) });
+    await service.waitFor('a connection to its server', once(silent, 'connection'));
     expectEqual([name, await service.end('SIGTERM')], [name, end]);
   }
-  silentNats.close();
+  silent.close();
 }
 
 async function checkWorkers(user, env) {
