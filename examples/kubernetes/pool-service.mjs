@@ -1,6 +1,5 @@
 // A service in any number of copies: all of them answer requests, and one at a time runs the schedule.
 import { createServer } from 'node:http';
-import { setTimeout } from 'node:timers/promises';
 import * as prom from '@prometheus-io/client';
 import { PoolMetrics } from 'graft-election/metrics';
 import { NatsRpcDriver } from 'graft-election/nats';
@@ -34,10 +33,10 @@ stop = async () => {
 
 await pool.lead(
   'schedule',
-  async ({ term, signal }) => {
+  async ({ term, signal, sleep }) => {
     while (!signal.aborted) {
       console.log(`runs the schedule with token ${term}`);
-      await setTimeout(1_000, undefined, { signal });
+      await sleep(1_000);
     }
   },
   { retry: true },

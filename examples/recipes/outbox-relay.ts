@@ -1,7 +1,6 @@
 // Sends the rows of the table `outbox` to a webhook, and deletes them. docs/guide/recipes.md has the two tables.
 //
 // Delivery is at least once, so the receiver must ignore a key that it has seen. Replace `publish` to use a broker.
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'graft-election/pool';
 import pg from 'pg';
 
@@ -64,7 +63,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => pool.close(
 
 await pool.lead(
   'relay',
-  async ({ term, signal, lost, isLeader }) => {
+  async ({ term, signal, lost, isLeader, sleep }) => {
     await raiseFence(term);
     while (!signal.aborted) {
       // Always read from the start: a row can commit after one with a higher id, so a cursor would skip it.
@@ -76,7 +75,7 @@ await pool.lead(
         await publish(message, lost);
         await remove(message, term);
       }
-      if (rows.length === 0) await sleep(POLL_MS, undefined, { signal });
+      if (rows.length === 0) await sleep(POLL_MS);
     }
   },
   { retry: true }, // after an error, this or another instance starts again with the oldest row
