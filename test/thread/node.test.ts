@@ -128,6 +128,20 @@ describe('work under lead()', () => {
     await leading;
   });
 
+  test('can sleep, until close() aborts it', async () => {
+    const threads = await Threads.create();
+    const node = await threads.start();
+    let hasSlept = false;
+    const leading = node.lead(async (leadership) => {
+      await leadership.sleep(10);
+      hasSlept = true;
+      await leadership.sleep(3_600_000);
+    });
+    await vi.waitFor(() => expect(hasSlept).toBe(true), LIMIT);
+    await node.close();
+    await leading;
+  });
+
   test('goes on when nobody can take over', async () => {
     const threads = await Threads.create();
     const node = await threads.start();
