@@ -140,7 +140,7 @@ const longAtAnySpeed = [
 const releasedManual = [
   'test/docs/{backup-program,cli,client,examples,pools,programs,readme,replica}.test.ts',
   'test/docs/{grpc,kv}.long.test.ts',
-  'test/docs/recipes/{pausable,preferred-leader}.test.ts',
+  'test/docs/recipes/preferred-leader.test.ts',
   'test/deploy/kubernetes/service.long.test.ts',
   'test/sqlite/sqlite.long.test.ts',
   'test/transport/{examples/drivers,http/example}.long.test.ts',

@@ -28,7 +28,8 @@ export const COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['dashboard', async () => (await import('./dashboard/command.js')).dashboardCommand],
   ['step-down', async () => (await import('./commands/step-down.js')).stepDownCommand],
   ['drain', async () => (await import('./commands/drain.js')).drainCommand],
-  ['trigger', async () => (await import('./commands/trigger.js')).triggerCommand],
+  ['trigger', async () => (await import('./commands/schedules.js')).triggerCommand],
+  ['schedules', async () => (await import('./commands/schedules.js')).schedulesCommand],
   ['tune', async () => (await import('./commands/tune.js')).tuneCommand],
   ['log', async () => (await import('./commands/log.js')).logCommand],
   ['init', async () => (await import('./commands/init.js')).initCommand],
@@ -65,7 +66,8 @@ export const POOL_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
   ['watch', async () => (await import('./commands/watch.js')).poolWatchCommand],
   ['dashboard', async () => (await import('./dashboard/command.js')).poolDashboardCommand],
   ['step-down', async () => (await import('./commands/step-down.js')).poolStepDownCommand],
-  ['trigger', async () => (await import('./commands/trigger.js')).poolTriggerCommand],
+  ['trigger', async () => (await import('./commands/schedules.js')).poolTriggerCommand],
+  ['schedules', async () => (await import('./commands/schedules.js')).poolSchedulesCommand],
   ['demo', async () => (await import('./demo/command.js')).poolDemoCommand],
 ]);
 
@@ -217,7 +219,7 @@ async function help(): Promise<string> {
     [
       'Pools, for any number of diskless instances (docs/guide/pools.md):',
       '  voters     runs a voter, which all pools share; graft voters status shows the voters',
-      '  run, status, watch, dashboard, step-down, trigger and demo with --pool: graft COMMAND --pool --help',
+      '  run, status, watch, dashboard, step-down, trigger, schedules and demo with --pool: graft COMMAND --pool --help',
     ].join('\n'),
     'graft COMMAND --help shows the options, exit codes and examples of a command. graft --version prints the version.',
     'Try it: graft demo',

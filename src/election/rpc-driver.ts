@@ -19,10 +19,13 @@ export interface NodeControls {
   readonly stepDown: (to?: NodeId) => Promise<void>;
   /**
    * Requests a manual run of a schedule if the node leads `term`, as `Node.trigger` does. A repeated `id` starts no
-   * second run. Serve it only where a step-down is allowed.
+   * second run. Serve it only where a step-down is allowed. `command` is `pause`, `resume`, or the milliseconds of `scheduledAt`.
    */
   readonly trigger?:
-    | ((name: string, options: { readonly id: string; readonly term: number }) => Promise<Date>)
+    | ((
+        name: string,
+        options: { readonly id: string; readonly term: number; readonly command?: string | undefined },
+      ) => Promise<Date>)
     | undefined;
   /**
    * Performs an administrative request, such as a change of members. Only a replica has it. Serve it only if the user

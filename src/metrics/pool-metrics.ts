@@ -200,5 +200,9 @@ export class PoolMetrics<Registry extends RegistryLike> {
 function watchedSchedules({ pool, name, elections, schedules }: MembershipStatus): readonly WatchedSchedule[] {
   if (schedules === undefined) return [];
   const led = new Set<string>(elections.filter(({ role }) => role === 'leading').map(({ election }) => election));
-  return schedules.map((status) => ({ owner: { pool, member: name }, isLeader: led.has(status.name), status }));
+  return schedules.map((status) => ({
+    owner: { pool, member: name },
+    isLeader: led.has(status.name) || status.group !== undefined,
+    status,
+  }));
 }

@@ -9,15 +9,24 @@
 export { GraftError, type GraftErrorCode } from '../base/errors.js';
 export type { Term } from '../base/messages.js';
 export type { NodeId } from '../base/names.js';
+export type { AttemptEvent } from '../base/node-events.js';
 export type { WorkState } from '../base/states.js';
 export type { Listener } from '../runtime/events.js';
 export type { LoggerLike } from '../runtime/logger.js';
 export type { Waiting } from '../runtime/timeouts.js';
 export type { LeadOptions, RetryOptions } from '../runtime/work/lead-options.js';
 export type { Leadership, Work } from '../runtime/work/leader-task.js';
-export type { RunState, RunStatus, ScheduleStatus } from '../schedule/core/schedule.js';
+export type { PastRun, RunState, RunStatus, ScheduleCounts, ScheduleStatus } from '../schedule/core/schedule.js';
 export type { CronLike } from '../schedule/cron.js';
+export type {
+  GroupOfSchedules,
+  GroupSchedule,
+  ScheduleGroupJob,
+  ScheduleGroupOptions,
+  ScheduleGroupRun,
+} from '../schedule/group-list.js';
 export type { ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from '../schedule/options.js';
+export type { RemoveScheduleOptions, ScheduleControls, TriggerOptions } from '../schedule/schedule-controls.js';
 export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
 export type { ElectionName, PoolName, Session } from './core/ids.js';
 export type { LossReason } from './core/member-io.js';

@@ -1,5 +1,5 @@
-import { awaitsOutcome, type RunOutcome } from './core/run-rules.js';
-import type { ScheduleRecord } from './core/schedule.js';
+import { awaitsOutcome, withHandover } from './core/run-rules.js';
+import type { RunOutcome, ScheduleRecord } from './core/schedule.js';
 
 /** A run that this instance has tried to record as running, and whose end is not recorded yet. */
 export interface OpenRun {
@@ -7,6 +7,16 @@ export interface OpenRun {
   readonly outcome?: RunOutcome;
   /** Adds the run's outcome to the record, or undoes the start if the job was not called. */
   readonly close: (running: ScheduleRecord) => ScheduleRecord;
+}
+
+/** A run whose job has not been called. Its start is undone, unless that would also undo what an operator has written since. */
+export function unstartedRun(start: ScheduleRecord, previous: ScheduleRecord): OpenRun {
+  const close = (running: ScheduleRecord): ScheduleRecord =>
+    (running.version === start.version ? undefined : withHandover(running)) ?? {
+      ...previous,
+      version: running.version + 1,
+    };
+  return { start, close };
 }
 
 /**

@@ -1,3 +1,5 @@
+/// <reference lib="esnext.temporal" />
+
 import { GraftError } from '../base/errors.js';
 import { isClusterName, MAX_NAME_LENGTH } from '../base/names.js';
 import {
@@ -16,7 +18,7 @@ import {
 } from '../base/options.js';
 import { ABORT_SIGNAL, type Waiting } from '../runtime/timeouts.js';
 import type { Leadership } from '../runtime/work/leader-task.js';
-import type { SchedulePolicy } from './core/schedule.js';
+import { isTime, type SchedulePolicy } from './core/schedule.js';
 import type { CronLike } from './cron.js';
 
 /** One run, as a scheduled job receives it. */
@@ -60,10 +62,24 @@ export interface ScheduleStore {
   replace(name: string, expected: string | undefined, record: string, options: Waiting): Promise<boolean>;
 }
 
+/** The key of a limit that a pool's bucket has for a record, if it is less than the usual one. */
+export const MAX_BYTES: unique symbol = Symbol('maxBytes');
+
+export interface SizedScheduleStore extends ScheduleStore {
+  readonly [MAX_BYTES]?: number | undefined;
+}
+
 /** A pool's own store, which follows the records of its schedules also while others lead them. */
-export interface WatchedScheduleStore extends ScheduleStore {
-  /** @returns a function that stops watching. */
-  watch(name: string): () => void;
+export interface WatchedScheduleStore extends SizedScheduleStore {
+  /**
+   * @param onValue receives each value that is read or written.
+   * @returns a function that stops watching.
+   */
+  watch(name: string, onValue: (text: string | undefined) => void): () => void;
+  /** The names of all records. */
+  names(waiting: Waiting): Promise<readonly string[]>;
+  /** Reads a record, and does not remember it. */
+  peek(name: string, waiting: Waiting): Promise<string | undefined>;
 }
 
 /** Options of `schedule()`. */
@@ -139,7 +155,7 @@ export const SCHEDULE_STORE: OptionRule = withMethods(
   'give a ScheduleStore, with read() and replace(): see docs/guide/schedules.md',
 );
 
-const SCHEDULE_OPTIONS: OptionTable<ScheduleOptions> = {
+export const SCHEDULE_OPTIONS: OptionTable<ScheduleOptions> = {
   store: SCHEDULE_STORE,
   timezone: ofType('string', "give an IANA time zone, such as 'Europe/Berlin'"),
   missed: oneOf('all', 'latest', 'skip'),
@@ -170,20 +186,52 @@ const CRON = withMethods(['nextRun', 'getPattern'], "give a cron pattern, such a
  * @throws GraftError `INVALID_OPTION`
  */
 export function parseScheduleCall({ name, pattern, job, options }: ScheduleCall): SchedulePolicy {
-  if (!isClusterName(name)) {
-    const advice = `give ASCII letters, digits, '_' and '-', with dots between tokens, ${MAX_NAME_LENGTH} characters at most`;
-    throw invalidOption("the schedule's name", name, advice);
-  }
+  checkScheduleName(name);
+  checkPattern(pattern);
+  const policy = parsePolicy(job, options, SCHEDULE_OPTIONS);
+  if (typeof pattern !== 'string' && options.timezone !== undefined)
+    throw unused('timezone', 'a Cron: give it to the Cron');
+  return policy;
+}
+
+export function checkScheduleName(name: string): void {
+  if (isClusterName(name)) return;
+  const advice = `give ASCII letters, digits, '_' and '-', with dots between tokens, ${MAX_NAME_LENGTH} characters at most`;
+  throw invalidOption("the schedule's name", name, advice);
+}
+
+export function checkPattern(pattern: string | CronLike): void {
   const text = typeof pattern === 'string' ? pattern : checkValue('pattern', pattern, CRON).getPattern();
   if (text !== undefined && text.length > MAX_PATTERN_LENGTH) {
     throw invalidOption('pattern', text, `give at most ${MAX_PATTERN_LENGTH} characters`);
   }
+}
+
+/**
+ * Returns milliseconds since 1970. Text needs a zone, since instances and operators are in different ones.
+ * @throws GraftError `INVALID_OPTION`
+ */
+export function parseTime(name: string, time: Date | string): number {
+  try {
+    const ms = typeof time === 'string' ? Temporal.Instant.from(time).epochMilliseconds : time.getTime();
+    if (isTime(ms)) return ms;
+  } catch {
+    // The advice below covers every cause.
+  }
+  throw invalidOption(
+    name,
+    time,
+    'give a date and time with its zone, such as 2027-01-31T03:00:00Z or 2027-01-31T04:00+01:00',
+  );
+}
+
+/** @param names all options of the call. */
+export function parsePolicy(job: unknown, options: ScheduleOptions, names: OptionGroup['names']): SchedulePolicy {
   checkValue('job', job, ofType('function', 'give schedule() the function that is to run'));
-  checkOptions(options, { call: 'schedule', prefix: '', names: SCHEDULE_OPTIONS, hints: SCHEDULE_HINTS });
-  const { timezone, missed = 'all', catchUpMs, interrupted, maxAttempts, retries, retryDelayMs, timeoutMs } = options;
+  checkOptions(options, { call: 'schedule', prefix: '', names, hints: SCHEDULE_HINTS });
+  const { missed = 'all', catchUpMs, interrupted, maxAttempts, retries, retryDelayMs, timeoutMs } = options;
   if (retries === undefined && retryDelayMs !== undefined)
     throw invalidOption('retryDelayMs', retryDelayMs, 'give retries too');
-  if (typeof pattern !== 'string' && timezone !== undefined) throw unused('timezone', 'a Cron: give it to the Cron');
   if (missed === 'skip' && catchUpMs !== undefined) throw unused('catchUpMs', "missed: 'skip'");
   if (interrupted === 'skip' && maxAttempts !== undefined) throw unused('maxAttempts', "interrupted: 'skip'");
   return {

@@ -1,8 +1,12 @@
 import { GraftError, type GraftErrorCode, publishedText } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
+import { nearestName } from '../base/options.js';
 import type { Clock } from '../runtime/clock.js';
 import { sleepUnlessAborted } from '../runtime/timeouts.js';
+import type { ScheduleCommand } from './core/request-rules.js';
+import type { ScheduleStatus } from './core/schedule.js';
 import { readTriggerOutcome, type TriggerOutcome, type TriggerRequest } from './core/trigger.js';
+import { UNCONFIRMED_ADVICE } from './run-requests.js';
 
 export const TRIGGER_TIMEOUT_MS = 30_000;
 /** After this long without a response, the caller checks who leads and sends the request again. */
@@ -10,8 +14,16 @@ export const TRIGGER_RESPONSE_MS = 2_000;
 /** Long enough for a failover with the default timings. */
 const NO_LEADER_MS = 10_000;
 const RETRY_MS = 200;
+const MAX_NAMED = 10;
 /** The errors after which nothing was recorded. */
-const REFUSALS = ['INVALID_OPTION', 'NOT_LEADER', 'BUSY', 'SCHEDULE_BLOCKED', 'STEP_DOWN_OFF'] as const;
+const REFUSALS = [
+  'INVALID_OPTION',
+  'NOT_LEADER',
+  'BUSY',
+  'SCHEDULE_BLOCKED',
+  'STEP_DOWN_OFF',
+  'UPGRADE_NEEDED',
+] as const;
 const TRANSIENT: readonly GraftErrorCode[] = [
   'NO_LEADER',
   'NOT_LEADER',
@@ -26,10 +38,13 @@ export interface TriggerRoute<Leader extends { readonly term: Term }> {
   /** Rejects with `NO_LEADER` if there is none. */
   findLeader(): Promise<Leader>;
   /** Rejects with `OUTCOME_UNKNOWN` if the request may have been recorded. Any other code means that it was not. */
-  send(leader: Leader, request: TriggerRequest): Promise<Date>;
+  send(leader: Leader, request: TriggerRequest): Promise<TriggerOutcome>;
+  /** Does without a leader, after one of the others has rejected. It rejects if it cannot. */
+  withoutLeader?(error: GraftError): Promise<TriggerOutcome>;
 }
 
-export interface TriggerCall extends Omit<TriggerRequest, 'term'> {
+export interface TriggerCall extends Pick<TriggerRequest, 'schedule' | 'id'> {
+  readonly command: ScheduleCommand | 'status' | 'remove';
   readonly clock: Clock;
   /** No attempt starts later than this. */
   readonly timeoutMs: number;
@@ -42,17 +57,29 @@ export interface TriggerCall extends Omit<TriggerRequest, 'term'> {
  */
 export async function triggerOnLeader<Leader extends { readonly term: Term }>(
   route: TriggerRoute<Leader>,
-  { schedule, id, clock, timeoutMs, signal }: TriggerCall,
-): Promise<Date> {
+  { schedule, id, command, clock, timeoutMs, signal }: TriggerCall,
+): Promise<TriggerOutcome> {
   const startMs = clock.nowMs();
   let ledMs = startMs;
   let mayBeRecorded = false;
+  // A removal only asks whether a leader has the schedule.
+  const sent = command === 'trigger' ? {} : { command: command === 'remove' ? 'status' : String(command) };
+  const attempt = async (): Promise<TriggerOutcome> => {
+    try {
+      const leader = await route.findLeader();
+      ledMs = clock.nowMs();
+      const outcome = await route.send(leader, { schedule, id, term: leader.term, ...sent });
+      if (command !== 'remove') return outcome;
+    } catch (error) {
+      if (route.withoutLeader === undefined || !(error instanceof GraftError) || signal.aborted) throw error;
+      return await route.withoutLeader(error);
+    }
+    throw stillScheduled(schedule);
+  };
   for (;;) {
     try {
       signal.throwIfAborted();
-      const leader = await route.findLeader();
-      ledMs = clock.nowMs();
-      return await route.send(leader, { schedule, id, term: leader.term });
+      return await attempt();
     } catch (error) {
       signal.throwIfAborted();
       if (!(error instanceof GraftError)) throw error;
@@ -68,14 +95,55 @@ export async function triggerOnLeader<Leader extends { readonly term: Term }>(
 }
 
 export function unconfirmedTrigger(schedule: string, reason: string): GraftError {
-  const advice = 'The run may still start: check the status before you trigger it again';
-  return new GraftError('OUTCOME_UNKNOWN', `the request to run ${schedule} was not confirmed: ${reason}. ${advice}`);
+  const text = `the request for schedule ${schedule} was not confirmed: ${reason}. ${UNCONFIRMED_ADVICE}`;
+  return new GraftError('OUTCOME_UNKNOWN', text);
+}
+
+export function stillScheduled(schedule: string): GraftError {
+  const advice = 'take it out of every instance first, or pause it';
+  return new GraftError(
+    'INVALID_OPTION',
+    `schedule ${schedule} is not removed, since an instance still has it: ${advice}`,
+  );
+}
+
+export function upgradeNeeded(schedule: string, who: string): GraftError {
+  const text = `schedule ${schedule} takes only a plain trigger, since ${who} runs a release before 3.0: upgrade it first`;
+  return new GraftError('UPGRADE_NEEDED', text);
+}
+
+/** @param names those that exist. */
+export function unknownSchedule(schedule: string, names: readonly string[]): GraftError {
+  const meant = nearestName(schedule, names);
+  const more = names.length > MAX_NAMED ? ' and more' : '';
+  const known =
+    names.length === 0
+      ? 'give a name that was passed to schedule()'
+      : `there are ${names.slice(0, MAX_NAMED).join(', ')}${more}`;
+  return new GraftError(
+    'INVALID_OPTION',
+    `there is no schedule ${schedule}: ${meant === undefined ? known : `did you mean ${meant}?`}`,
+  );
+}
+
+/** The response to the command `status`. */
+export function statusOutcome(
+  schedule: string,
+  all: readonly ScheduleStatus[],
+  names: () => readonly string[],
+): TriggerOutcome {
+  const status = all.find(({ name }) => name === schedule);
+  if (status === undefined) throw unknownSchedule(schedule, names());
+  if ((status.runs ?? status.problem) === undefined) {
+    throw new GraftError('BUSY', `the leader has not read the record of schedule ${schedule} yet: try again`);
+  }
+  return { status: JSON.stringify(status) };
 }
 
 /** Never rejects. */
-export async function toTriggerOutcome(recorded: Promise<Date>): Promise<TriggerOutcome> {
+export async function toTriggerOutcome(serve: () => TriggerOutcome | Promise<TriggerOutcome>): Promise<TriggerOutcome> {
   try {
-    return { scheduledAtMs: (await recorded).getTime() };
+    return await serve();
   } catch (error) {
     const code = error instanceof GraftError ? error.code : 'OUTCOME_UNKNOWN';
     return readTriggerOutcome({ code, message: publishedText(error) });
@@ -83,8 +151,13 @@ export async function toTriggerOutcome(recorded: Promise<Date>): Promise<Trigger
 }
 
 /** The inverse of {@link toTriggerOutcome}. An error that this release does not know becomes `OUTCOME_UNKNOWN`. */
-export function fromTriggerOutcome(outcome: unknown): Date {
-  const { scheduledAtMs, code, message = "the leader's response is unreadable" } = readTriggerOutcome(outcome);
-  if (scheduledAtMs !== undefined) return new Date(scheduledAtMs);
+export function fromTriggerOutcome(response: unknown): TriggerOutcome {
+  const { code, message = "the leader's response is unreadable", ...outcome } = readTriggerOutcome(response);
+  if ((outcome.scheduledAtMs ?? outcome.status) !== undefined) return outcome;
   throw new GraftError(REFUSALS.find((each) => each === code) ?? 'OUTCOME_UNKNOWN', message);
+}
+
+/** The result of a request for a run. */
+export function scheduledAtOf({ scheduledAtMs }: TriggerOutcome): Date {
+  return new Date(scheduledAtMs ?? Number.NaN);
 }

@@ -1,20 +1,23 @@
 import { GraftError } from '../base/errors.js';
 import type { Timers } from '../runtime/clock.js';
+import type { RequestBatch, ScheduleCommand } from './core/request-rules.js';
 import type { ScheduleRecord } from './core/schedule.js';
 
+export const UNCONFIRMED_ADVICE = 'It may still take effect: check the status before you repeat it';
 const TIMEOUT_MS = 10_000;
 const MAX_PENDING = 1_000;
 const MAX_REMEMBERED = 1_000;
 
 interface RunRequest {
   readonly id: string;
+  readonly command: ScheduleCommand;
   /** Set once a write has carried it. From then on it may be in the store. */
   isSent: boolean;
   readonly result: Promise<Date>;
   readonly settle: (result: Date | GraftError) => void;
 }
 
-/** The calls of `trigger()` that one leadership has yet to record, the oldest first. */
+/** The requests of operators that one leadership has yet to record, the oldest first. */
 export class RunRequests {
   readonly #name: string;
   readonly #timers: Timers;
@@ -31,14 +34,21 @@ export class RunRequests {
     return this.#pending.size === 0;
   }
 
-  /** Returns the ids for a write that is about to be sent. */
-  send(): readonly string[] {
-    for (const request of this.#pending.values()) request.isSent = true;
-    return [...this.#pending.keys()];
+  /** The oldest request, and those after it that have the same command. */
+  next(): RequestBatch {
+    const all = [...this.#pending.values()];
+    const command = all[0]?.command ?? 'trigger';
+    const end = all.findIndex((each) => each.command !== command);
+    return { command, ids: all.slice(0, end === -1 ? undefined : end).map(({ id }) => id) };
+  }
+
+  /** Call it before a write of these requests. */
+  markSent({ ids }: RequestBatch): void {
+    for (const request of ids.map((id) => this.#pending.get(id))) if (request) request.isSent = true;
   }
 
   /** Resolves with the `scheduledAt` of the run. */
-  async add(id: string): Promise<Date> {
+  async add(id: string, command: ScheduleCommand): Promise<Date> {
     const recordedMs = this.#recorded.get(id);
     if (recordedMs !== undefined) return new Date(recordedMs);
     const known = this.#pending.get(id);
@@ -49,7 +59,7 @@ export class RunRequests {
     const { promise: result, resolve, reject } = Promise.withResolvers<Date>();
     const settle: RunRequest['settle'] = (outcome) =>
       outcome instanceof GraftError ? reject(outcome) : resolve(outcome);
-    const request: RunRequest = { id, isSent: false, result, settle };
+    const request: RunRequest = { id, command, isSent: false, result, settle };
     this.#pending.set(id, request);
     const timer = this.#timers.setTimer(TIMEOUT_MS, () => {
       // A write that is still in flight could land unnoticed. So the request stays until one has succeeded.
@@ -77,13 +87,17 @@ export class RunRequests {
     }
   }
 
-  refuseAll(error: GraftError): void {
-    for (const request of this.#pending.values()) refuse(request, error);
-    this.#pending.clear();
+  /** @param ids default: all. */
+  refuse(error: GraftError, ids: Iterable<string> = this.#pending.keys()): void {
+    for (const id of ids) {
+      const request = this.#pending.get(id);
+      if (request !== undefined) refuse(request, error);
+      this.#pending.delete(id);
+    }
   }
 }
 
 function refuse({ isSent, settle }: RunRequest, error: GraftError): void {
-  const text = `${error.message}. The run may still start: check the status before you trigger it again`;
+  const text = `${error.message}. ${UNCONFIRMED_ADVICE}`;
   settle(isSent ? new GraftError('OUTCOME_UNKNOWN', text) : error);
 }

@@ -1,6 +1,7 @@
 import { fullCauseText, GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import { describe } from '../base/names.js';
+import type { AttemptEvent } from '../base/node-events.js';
 import type { Reporter } from '../runtime/reporter.js';
 import type {
   AbandonedRun,
@@ -10,9 +11,9 @@ import type {
   SkippedRuns,
   Timetable,
 } from './core/schedule.js';
-import { activeGap, overdueMsOf } from './core/schedule-rules.js';
+import { activeGap } from './core/schedule-rules.js';
+import { overdueMsOf } from './core/schedule-status.js';
 import type { AttemptEnd } from './job-attempt.js';
-import { DATE_SETTLE_MS } from './steady-date.js';
 
 const LARGE_CATCH_UP = 10;
 /** A larger catch-up is extrapolated, since listing it would block the event loop. */
@@ -22,7 +23,13 @@ export interface ScheduleLogOptions {
   readonly name: string;
   readonly timetable: Timetable;
   readonly policy: SchedulePolicy;
-  readonly reporter: Pick<Reporter, 'report' | 'log' | 'warn'>;
+  /** The name of this member or node. */
+  readonly instance: string;
+  readonly reporter: ScheduleReporter;
+}
+
+export interface ScheduleReporter extends Pick<Reporter, 'report' | 'log' | 'warn'> {
+  readonly events: { emit(name: 'run', event: AttemptEvent): boolean };
 }
 
 /** What a schedule tells its operator. A condition that lasts is reported once. */
@@ -30,6 +37,7 @@ export class ScheduleLog {
   readonly #options: ScheduleLogOptions;
   readonly #warned = new Set<'catchUp' | 'overdue' | 'gap'>();
   #warnedResumeMs: number | undefined;
+  #wasPaused = false;
 
   constructor(options: ScheduleLogOptions) {
     this.#options = options;
@@ -53,8 +61,9 @@ export class ScheduleLog {
   }
 
   /** @param record shows the outcome. */
-  ended(run: RunStatus, { state, cause }: AttemptEnd, { token, retryAtMs, failures }: ScheduleRecord): void {
-    const { reporter, policy } = this.#options;
+  ended(run: RunStatus, { state, cause }: AttemptEnd, record: ScheduleRecord, endMs: number): void {
+    const { name: schedule, reporter, policy, instance } = this.#options;
+    const { token, retryAtMs, failures } = record;
     const [subject, fields] = [this.#subject(run), this.#fields(run, token)];
     if (state === 'finished') reporter.log('debug', `${subject} has finished`, fields);
     else if (state === 'interrupted')
@@ -63,8 +72,20 @@ export class ScheduleLog {
       let text = `${subject} has failed: ${fullCauseText(cause)}`;
       if (retryAtMs !== undefined) text += `; retry ${failures} of ${policy.retries} is at ${scheduleTime(retryAtMs)}`;
       else if (policy.retries > 0) text += '; it has no retry left';
-      reporter.report(new GraftError('WORK_FAILED', text, { cause }));
+      this.report(new GraftError('WORK_FAILED', text, { cause }));
     }
+    const { atMs, attempt, isManual = false } = run;
+    const startMs = record.runs?.[0]?.startMs ?? endMs;
+    reporter.events.emit('run', {
+      ...{ schedule, atMs, attempt, state, isManual, startMs, durationMs: Math.max(0, endMs - startMs), instance },
+      term: token,
+      error: state === 'finished' ? undefined : fullCauseText(cause),
+    });
+  }
+
+  report(error: GraftError): void {
+    // The cause may be an error about another schedule, which the job has triggered.
+    this.#options.reporter.report(Object.assign(error, { schedule: this.#options.name }));
   }
 
   abandoned({ run, isTooLate }: AbandonedRun): void {
@@ -72,7 +93,7 @@ export class ScheduleLog {
       ? `has waited over ${this.#options.policy.repeatWithinMs} ms for attempt ${run.attempt + 1}`
       : `was interrupted in attempt ${run.attempt}`;
     const text = `${this.#subject(run)} ${why}, and is not repeated`;
-    this.#options.reporter.report(new GraftError('RUN_SKIPPED', `${text}: check what it has left undone`));
+    this.report(new GraftError('RUN_SKIPPED', `${text}: check what it has left undone`));
   }
 
   skipped({ firstMs, beforeMs, reason }: SkippedRuns): void {
@@ -83,17 +104,11 @@ export class ScheduleLog {
         ? 'the previous leader computed other times from the same pattern. If a run is missing, trigger it'
         : `the limit for a late start is ${policy.catchUpMs} ms`;
     if (reason === 'superseded') reporter.log('info', text, { schedule: name });
-    else reporter.report(new GraftError('RUN_SKIPPED', `${text}: ${why}`));
+    else this.report(new GraftError('RUN_SKIPPED', `${text}: ${why}`));
   }
 
   handsOver(): void {
     this.#warn('is failing on this instance, which tries to let another one lead');
-  }
-
-  dateStepped(toMs: number): void {
-    this.#warn(
-      `ignores for ${DATE_SETTLE_MS / 1_000} s that the date has jumped to ${scheduleTime(toMs)}: check the clock`,
-    );
   }
 
   /** Called before a run starts. */
@@ -123,6 +138,11 @@ export class ScheduleLog {
 
   /** Called when the leader begins to wait for a run. */
   idle(record: ScheduleRecord, wallMs: number): void {
+    const { name: schedule, reporter } = this.#options;
+    const isPaused = record.pausedMs !== undefined;
+    if (isPaused !== this.#wasPaused)
+      reporter.log('info', `schedule ${schedule} is ${isPaused ? 'paused' : 'resumed'}`, { schedule });
+    this.#wasPaused = isPaused;
     const { retryAtMs, resumeAtMs = wallMs, error = 'its leader was lost repeatedly' } = record;
     if (resumeAtMs > wallMs && resumeAtMs !== this.#warnedResumeMs) {
       this.#warnedResumeMs = resumeAtMs;

@@ -3,64 +3,60 @@
 //   Scheduler ─── schedule-rules  decides each change of the record, with run-rules
 //       ├──────── StoredRecord    reads it, and writes it with a compare-and-set
 //       ├──────── attemptJob      calls the job, with its timeout
-//       ├──────── RunRequests     the calls of trigger() that are not recorded yet
+//       ├──────── RunRequests     the requests of operators that are not recorded yet
+//       ├──────── RunSlot         limits the runs of a group
 //       ├──────── FailureHandover lets another member of a pool try a job that keeps failing
-//       └──────── SteadyDate, ScheduleLog
-import { BackOff } from '../base/backoff.js';
-import { causeText, GraftError, publishedText } from '../base/errors.js';
+//       └──────── SteadyDate, ScheduleLog, ScheduleHealth
+import { aboutSchedule, GraftError, publishedText } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import { describe } from '../base/names.js';
 import { shortLine } from '../base/printable.js';
 import type { Clock, Timers } from '../runtime/clock.js';
+import type { Permits } from '../runtime/concurrency.js';
 import { ChildSignal, sleepUnlessAborted, timePassed, untilAborted } from '../runtime/timeouts.js';
-import type { Leadership, SetFailing } from '../runtime/work/leader-task.js';
-import {
-  activityIntervalMs,
-  mayFinishElsewhere,
-  type RunOutcome,
-  withActivity,
-  withHandover,
-  withOutcome,
-} from './core/run-rules.js';
-import {
-  type RunStatus,
-  type ScheduleRecord,
-  type ScheduleStatus,
-  type ScheduleStep,
-  unlessFuture,
-} from './core/schedule.js';
-import { nextScheduleStep, overdueMsOf, withRequests } from './core/schedule-rules.js';
+import type { Leadership } from '../runtime/work/leader-task.js';
+import { type ScheduleCommand, withRequests } from './core/request-rules.js';
+import { runsOf } from './core/run-history.js';
+import { activityIntervalMs, mayFinishElsewhere, withActivity, withHandover, withOutcome } from './core/run-rules.js';
+import type { PastRun, RunOutcome, RunStatus, ScheduleLeader, ScheduleRecord, ScheduleStep } from './core/schedule.js';
+import { nextScheduleStep } from './core/schedule-rules.js';
+import { type ScheduleState, stateOf } from './core/schedule-status.js';
 import { type FailureHandover, Tenure } from './failure-handover.js';
 import { type AttemptEnd, attemptJob, type TrackJob } from './job-attempt.js';
-import { closingWrite, type OpenRun } from './open-run.js';
-import type { ScheduledJob, ScheduleStore } from './options.js';
+import { closingWrite, type OpenRun, unstartedRun } from './open-run.js';
+import type { ScheduledJob } from './options.js';
 import { RunRequests } from './run-requests.js';
+import { RunSlot } from './run-slot.js';
+import { ScheduleHealth, STORE_BACKOFF } from './schedule-health.js';
 import { ScheduleLog, type ScheduleLogOptions, scheduleTime } from './schedule-log.js';
 import { SteadyDate } from './steady-date.js';
-import { StoredRecord } from './stored-record.js';
+import { StoredRecord, type StoredRecordOptions } from './stored-record.js';
 import { onUncaughtError } from './uncaught-errors.js';
 
-const STORE_BACKOFF = { firstMs: 50, maxMs: 2_000, resetAfterMs: Number.POSITIVE_INFINITY } as const;
-/** After the store has failed for this long, the leader steps down, since another instance may reach it. */
-const STEP_DOWN_AFTER_MS = 30_000;
-/** The longest timer. Timers do not follow a wall clock that is set, or a machine that is suspended. */
-const RECHECK_MS = 5_000;
+/** How often the date is checked. Timers do not follow a wall clock that is set, or a machine that is suspended. */
+export const RECHECK_MS = 5_000;
+/** The longest timer in a group, which checks the date for all its schedules. */
+const GROUP_RECHECK_MS = 3_600_000;
 /** How often a former leader tries to record its success. It cannot campaign meanwhile. */
 const LAST_TRIES = 4;
 const LAST_TRY_DELAY_MS = 250;
 /** How long a waiting leader rereads the record for such a success. */
 const REREAD_FOR_MS = 3_600_000;
 
-/** One call of `schedule()`. */
-export interface RegisteredSchedule extends ScheduleLogOptions {
+/** A reason for aborting a wait. The default one would capture a stack. */
+const WOKEN = 'woken';
+
+/** One call of `schedule()`, or one schedule of a group. */
+export interface RegisteredSchedule extends ScheduleLogOptions, StoredRecordOptions {
   readonly job: ScheduledJob;
   readonly track: TrackJob | undefined;
-  readonly store: ScheduleStore;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly drainTimeoutMs: number;
   readonly finishMs: number;
   readonly handover: FailureHandover | undefined;
+  /** What the schedules of a group share. */
+  readonly shared?: { readonly date: SteadyDate; readonly slots: Permits } | undefined;
   /** Outlives a leadership: if this instance is elected again first, it still knows how the run has ended. */
   open?: OpenRun | undefined;
 }
@@ -77,22 +73,23 @@ export class Scheduler {
   readonly #log: ScheduleLog;
   readonly #date: SteadyDate;
   readonly #tenure: Tenure;
+  readonly #health: ScheduleHealth;
+  readonly #slot: RunSlot;
   /** Ends the current wait. */
   #wakeUp: AbortController | undefined;
-  #problem: string | undefined;
-  #outage: { readonly sinceMs: number; readonly backoff: BackOff } | undefined;
   #hasHungJob = false;
-  #failingReason: string | undefined;
 
   constructor(schedule: RegisteredSchedule, leadership: Leadership) {
-    const { name, store, clock } = schedule;
+    const { name, clock, shared } = schedule;
     this.#schedule = schedule;
     this.#tenure = new Tenure(clock.nowMs());
     this.#leadership = leadership;
-    this.#stored = new StoredRecord(name, store, clock);
+    this.#stored = new StoredRecord(schedule);
     this.#requests = new RunRequests(name, clock);
     this.#log = new ScheduleLog(schedule);
-    this.#date = new SteadyDate(clock, (toMs) => this.#log.dateStepped(toMs));
+    this.#date = shared?.date ?? new SteadyDate(clock, schedule);
+    this.#health = new ScheduleHealth({ name, clock, leadership, log: this.#log, state: () => this.state() });
+    this.#slot = new RunSlot(shared?.slots, clock, () => this.wake());
   }
 
   /** Undefined once it starts no more runs. */
@@ -101,24 +98,35 @@ export class Scheduler {
     return !signal.aborted && isLeader() ? term : undefined;
   }
 
-  status(): Omit<ScheduleStatus, 'name' | 'pattern' | 'timezone'> {
-    const [record, problem, wallMs] = [this.#stored.latest, this.#problem, this.#date.nowMs()];
-    if (record === undefined) return { problem };
-    const { last, nextMs, error } = record;
-    const retryAtMs = last?.state === 'interrupted' ? record.resumeAtMs : record.retryAtMs;
-    return {
-      ...{ last, nextMs, problem, error, retryAtMs },
-      lastSuccessMs: unlessFuture(record.lastSuccessMs, wallMs),
-      lastSkipMs: unlessFuture(record.lastSkipMs, wallMs),
-      overdueMs: overdueMsOf(record, wallMs),
-    };
+  get isWaitingForSlot(): boolean {
+    return this.#slot.isAwaited;
+  }
+
+  state(): ScheduleState {
+    const [record, { problem }] = [this.#stored.latest, this.#health];
+    return record === undefined ? { problem } : { ...stateOf(record, this.#date.nowMs()), problem };
+  }
+
+  runs(): readonly PastRun[] | undefined {
+    return this.#stored.latest && runsOf(this.#stored.latest);
   }
 
   /** Resolves once the request is in the store. */
-  async trigger(id: string): Promise<Date> {
-    const recorded = this.#requests.add(id);
-    this.#wakeUp?.abort();
+  async request(id: string, command: ScheduleCommand): Promise<Date> {
+    const recorded = this.#requests.add(id, command);
+    this.wake();
     return await recorded;
+  }
+
+  /** Receives a value that the store has seen. An operator who has found no leader writes there directly. */
+  observe(text: string | undefined): void {
+    this.#stored.observed = text;
+    if (this.#stored.isOutdated) this.wake();
+  }
+
+  /** Call it when the pattern has changed, or the date has jumped. */
+  wake(): void {
+    this.#wakeUp?.abort(WOKEN);
   }
 
   /** Runs until leadership ends. Throws in order to step down. */
@@ -129,18 +137,19 @@ export class Scheduler {
       // A handover waits until the end of the last run is recorded.
       while (schedule.open === undefined ? !signal.aborted && !this.#hasHungJob : !lost.aborted) {
         await this.#advance();
-        this.#showHealth();
+        this.#health.show();
       }
       await this.#closeWithoutLease();
     } finally {
-      this.#requests.refuseAll(
-        new GraftError('NOT_LEADER', `this instance has stopped leading schedule ${schedule.name}`),
-      );
+      this.#slot.release();
+      const text = `this instance has stopped leading schedule ${schedule.name}`;
+      if (!this.#requests.isEmpty) this.#requests.refuse(new GraftError('NOT_LEADER', text));
     }
     // The hung job may wake up and write. Only a higher token for the next attempt lets a resource tell the two apart.
     if (this.#hasHungJob) {
       const text = `the job of schedule ${schedule.name} is still running ${schedule.drainTimeoutMs} ms after its timeout`;
-      throw new GraftError('WORK_FAILED', `${text}, and is given up: make it stop when signal aborts`);
+      const error = new GraftError('WORK_FAILED', `${text}, and is given up: make it stop when signal aborts`);
+      throw aboutSchedule(schedule.name, error);
     }
   }
 
@@ -150,13 +159,15 @@ export class Scheduler {
       await (open === undefined ? this.#step() : this.#closeRun(open));
     } catch (cause) {
       this.#stored.invalidate();
-      if (!this.#stop.aborted) await this.#sleep(this.#noteFailure(cause), this.#stop);
+      this.#slot.release();
+      if (!this.#stop.aborted) await this.#sleep(this.#health.noteFailure(cause), this.#stop);
     }
   }
 
   async #step(): Promise<void> {
-    const { timetable, policy, handover } = this.#schedule;
+    const { handover } = this.#schedule;
     const { term: token, signal } = this.#leadership;
+    if (this.#stored.isOutdated) this.#stored.invalidate();
     const { text, record } = await this.#stored.read(signal);
     // The lease has expired, and `signal` is about to abort.
     if (this.term === undefined) return await this.#sleep(STORE_BACKOFF.firstMs, signal);
@@ -166,9 +177,15 @@ export class Scheduler {
     }
     if (handover !== undefined && this.#isHandoverDue) return await this.#handOver(handover);
     const wallMs = this.#date.nowMs();
-    const step = nextScheduleStep(record, { token, timetable, policy }, wallMs);
+    const step = nextScheduleStep(record, this.#leader, wallMs);
+    if (step.kind === 'write' && step.run !== undefined && !this.#slot.tryTake()) {
+      if (this.#requests.isEmpty) await this.#sleepUntilWoken(GROUP_RECHECK_MS, signal);
+      else await this.#recordRequests();
+      return;
+    }
     // Requests are also recorded while a job runs, so a stream of them need not delay its start.
     if (step.kind === 'write') return await this.#perform(step, record);
+    this.#slot.release();
     if (step.kind === 'fenced') {
       return await this.#block(
         `its record has the token ${step.token}, and this leader only ${token}. If another cluster or pool uses ` +
@@ -182,8 +199,13 @@ export class Scheduler {
           "wrong. If that was an earlier leader's, also delete the record",
       );
     }
-    this.#recover();
+    this.#health.recover();
     if (record !== undefined) await this.#idle(record, { fromMs: wallMs, untilMs: step.untilMs });
+  }
+
+  get #leader(): ScheduleLeader {
+    const { timetable, policy, instance } = this.#schedule;
+    return { token: this.#leadership.term, instance, timetable, policy: this.#slot.forgiving(policy) };
   }
 
   /** Returns when there is something new to decide. */
@@ -192,12 +214,21 @@ export class Scheduler {
     this.#log.idle(record, fromMs);
     // If the date is set back, the record may be ahead of it, so that ends the wait too.
     for (let nowMs = fromMs; nowMs >= fromMs && nowMs < untilMs; nowMs = this.#date.nowMs()) {
-      if (signal.aborted || !this.#requests.isEmpty || this.#isHandoverDue) return;
-      this.#showHealth();
-      await this.#sleepUntilRequest(Math.min(RECHECK_MS, untilMs - nowMs), signal);
-      const mayChange = !signal.aborted && nowMs < fromMs + REREAD_FOR_MS && mayFinishElsewhere(record);
+      if (!this.#requests.isEmpty || this.#stored.isOutdated || this.#isHandoverDue) return;
+      this.#health.show();
+      const mayChange = nowMs < fromMs + REREAD_FOR_MS && mayFinishElsewhere(record);
+      const limitMs = mayChange || this.#schedule.shared === undefined ? RECHECK_MS : GROUP_RECHECK_MS;
+      if (await this.#sleepUntilWoken(Math.min(limitMs, untilMs - nowMs), signal)) return;
       if (mayChange && (await this.#stored.hasChanged(signal))) return;
     }
+  }
+
+  /** Waits for an operator. Stepping down would not help, since every leader finds the same record. */
+  async #block(reason: string): Promise<void> {
+    this.#slot.release();
+    this.#requests.refuse(this.#health.block(reason));
+    this.#stored.invalidate();
+    await this.#sleepUntilWoken(RECHECK_MS, this.#leadership.signal);
   }
 
   get #isHandoverDue(): boolean {
@@ -223,7 +254,7 @@ export class Scheduler {
     const schedule = this.#schedule;
     if (run !== undefined && previous !== undefined) {
       this.#log.checkCatchUp(run, this.#date.nowMs());
-      schedule.open = { start: record, close: ({ version }) => ({ ...previous, version: version + 1 }) };
+      schedule.open = unstartedRun(record, previous);
     }
     if (!(await this.#write(record))) return;
     if (abandoned !== undefined) this.#log.abandoned(abandoned);
@@ -232,6 +263,7 @@ export class Scheduler {
     if (skipped !== undefined) this.#log.skipped(skipped);
     if (run === undefined) return;
     const end = await this.#runJob(run);
+    this.#slot.release();
     const { state, cause } = end;
     const outcome: RunOutcome = state === 'failed' ? { state, error: shortLine(publishedText(cause)) } : { state };
     const endMs = this.#date.nowMs();
@@ -242,7 +274,7 @@ export class Scheduler {
     };
     this.#tenure.noteAttempt(state);
     this.#hasHungJob = end.isHung === true;
-    this.#log.ended(run, end, schedule.open.close(record));
+    this.#log.ended(run, end, schedule.open.close(record), endMs);
   }
 
   /** Records requests and watches for overdue runs until the job has ended. Never rejects. */
@@ -252,7 +284,7 @@ export class Scheduler {
     const [ended, drained] = [new ChildSignal(signal), new ChildSignal(lost)];
     const tickMs = Math.min(RECHECK_MS, activityIntervalMs(policy));
     const active = (record: ScheduleRecord) => withActivity(record, policy, this.#date.nowMs());
-    this.#showHealth();
+    this.#health.show();
     this.#log.starts(run, term);
     let hasCrashed = false;
     const noteCrash = (): void => {
@@ -265,12 +297,13 @@ export class Scheduler {
       for (const each of [ended, drained]) each.abort('the job has ended');
     });
     while (!ended.signal.aborted) {
-      if (this.#requests.isEmpty) await this.#sleepUntilRequest(tickMs, ended.signal);
+      if (this.#requests.isEmpty) await this.#sleepUntilWoken(tickMs, ended.signal);
       // A failing store is no reason to step down while the job runs. The caller's timeout reports it.
       else await this.#recordRequests().catch(() => this.#sleep(STORE_BACKOFF.maxMs, ended.signal));
       if (ended.signal.aborted) break;
       this.#log.checkOverdue(this.#stored.latest, this.#date.nowMs());
-      this.#showHealth();
+      this.#health.show();
+      if (this.#stored.isOutdated) this.#stored.invalidate();
       await this.#note(active);
     }
     stopListening?.();
@@ -317,63 +350,21 @@ export class Scheduler {
     if (this.#requests.isEmpty) return;
     // A successor's record is not ours to change: it would never notice the request.
     if (record?.token !== this.#leadership.term) return await this.#stored.conflict(this.#stop);
-    await this.#write(withRequests(record, this.#requests.send(), this.#schedule.timetable, this.#date.nowMs()));
+    const batch = this.#requests.next();
+    const changed = withRequests(record, batch, this.#leader, this.#date.nowMs());
+    if ('code' in changed) {
+      const text = `schedule ${this.#schedule.name} refuses the run, since ${changed.reason}`;
+      return this.#requests.refuse(new GraftError(changed.code, text), batch.ids);
+    }
+    this.#requests.markSent(batch);
+    await this.#write(changed);
   }
 
   async #write(record: ScheduleRecord): Promise<boolean> {
     if (!(await this.#stored.write(record, this.#stop))) return false;
-    this.#recover();
+    this.#health.recover();
     this.#requests.accept(record);
     return true;
-  }
-
-  // ---------------------------------------------------------------- problems
-
-  #showHealth(): void {
-    const { problem, error, overdueMs, retryAtMs, last } = this.status();
-    // Failing work pages an operator, which is too early while a retry may still succeed and delays no other run.
-    const isRetried = retryAtMs !== undefined || (last?.state === 'running' && last.attempt > 1);
-    const reason = problem ?? (isRetried && overdueMs === undefined ? undefined : error);
-    if (reason === this.#failingReason) return;
-    this.#failingReason = reason;
-    const setFailing: SetFailing = this.#leadership.setFailing;
-    setFailing(reason !== undefined, reason);
-  }
-
-  /**
-   * @returns the delay before the next attempt.
-   * @throws GraftError `SCHEDULE_BLOCKED` once another instance should try.
-   */
-  #noteFailure(cause: unknown): number {
-    const { name, clock } = this.#schedule;
-    const reason = `its store has failed: ${causeText(cause)}`;
-    if (this.#outage === undefined) this.#report(`${reason}; retrying`, cause);
-    this.#outage ??= { sinceMs: clock.nowMs(), backoff: new BackOff(STORE_BACKOFF) };
-    if (clock.nowMs() - this.#outage.sinceMs < STEP_DOWN_AFTER_MS) return this.#outage.backoff.next(0);
-    throw new GraftError('SCHEDULE_BLOCKED', `schedule ${name} cannot run, since ${reason}`, { cause });
-  }
-
-  /** Waits for an operator. Stepping down would not help, since every leader finds the same record. */
-  async #block(reason: string): Promise<void> {
-    this.#outage = undefined;
-    this.#requests.refuseAll(this.#report(reason));
-    this.#stored.invalidate();
-    await this.#sleepUntilRequest(RECHECK_MS, this.#leadership.signal);
-  }
-
-  #report(reason: string, cause?: unknown): GraftError {
-    const { name, reporter } = this.#schedule;
-    const error = new GraftError('SCHEDULE_BLOCKED', `schedule ${name} cannot run, since ${reason}`, { cause });
-    if (publishedText(error) === this.#problem) return error;
-    this.#problem = publishedText(error);
-    this.#showHealth();
-    reporter.report(error);
-    return error;
-  }
-
-  #recover(): void {
-    this.#problem = undefined;
-    this.#outage = undefined;
   }
 
   // ---------------------------------------------------------------- waiting
@@ -383,12 +374,13 @@ export class Scheduler {
     return this.#schedule.open === undefined ? this.#leadership.signal : this.#leadership.lost;
   }
 
-  /** Like {@link #sleep}, but a request for a manual run also ends it. */
-  async #sleepUntilRequest(ms: number, signal: AbortSignal): Promise<void> {
+  /** Like {@link #sleep}, but {@link wake} also ends it. Returns whether it has ended early. */
+  async #sleepUntilWoken(ms: number, signal: AbortSignal): Promise<boolean> {
     const wakeUp = new ChildSignal(signal);
     this.#wakeUp = wakeUp;
     await this.#sleep(ms, wakeUp.signal);
     wakeUp.detach();
+    return wakeUp.signal.aborted;
   }
 
   #sleep(ms: number, signal: AbortSignal): Promise<void> {

@@ -1,25 +1,52 @@
-import { GraftError } from '../base/errors.js';
+import { aboutSchedule, GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
-import { invalidOption } from '../base/options.js';
-import { calendarMs, type Timers } from '../runtime/clock.js';
-import type { Reporter } from '../runtime/reporter.js';
+import { isNodeId } from '../base/names.js';
+import { checkOptions, integerIn, invalidOption } from '../base/options.js';
+import { type Clock, calendarMs, type Timers } from '../runtime/clock.js';
 import { untilAborted, type Waiting } from '../runtime/timeouts.js';
 import { EXTRA_DRAIN_MS, type InternalLeadOptions } from '../runtime/work/lead-options.js';
-import type { Work } from '../runtime/work/leader-task.js';
-import type { ScheduleStatus } from './core/schedule.js';
+import type { Leadership, Work } from '../runtime/work/leader-task.js';
+import type { SchedulePolicy, ScheduleStatus } from './core/schedule.js';
+import { type ShardStatus, withGroupsMerged } from './core/schedule-status.js';
+import { readCommand, type TriggerOutcome } from './core/trigger.js';
 import { parseCron, timetableOf } from './cron.js';
 import type { FailureHandover } from './failure-handover.js';
+import {
+  GROUP_SHARDS,
+  type GroupOfSchedules,
+  type GroupSchedule,
+  type ScheduleGroupJob,
+  type ScheduleGroupOptions,
+  shardGroupName,
+  splitName,
+} from './group-list.js';
 import type { TrackJob } from './job-attempt.js';
-import { FINISH_MS, parseScheduleCall, type ScheduleCall, timeToStopMs, type WatchedScheduleStore } from './options.js';
-import { ScheduleLog } from './schedule-log.js';
+import {
+  FINISH_MS,
+  type InternalScheduleOptions,
+  parsePolicy,
+  parseScheduleCall,
+  SCHEDULE_OPTIONS,
+  type ScheduleCall,
+  type ScheduleStore,
+  timeToStopMs,
+  type WatchedScheduleStore,
+} from './options.js';
+import { statusOutcome, unknownSchedule, upgradeNeeded } from './remote-trigger.js';
+import { ScheduleGroup, type ScheduleGroupDeps } from './schedule-group.js';
+import { ScheduleLog, type ScheduleReporter } from './schedule-log.js';
 import { type RegisteredSchedule, Scheduler } from './scheduler.js';
 
 /** A member's report lists all its schedules in one NATS message. */
 export const MAX_SCHEDULES = 500;
+export const DEFAULT_CONCURRENCY = 10;
+export const DEFAULT_GROUP_TIMEOUT_MS = 900_000;
 
 /** The node or pool that a schedule runs on. */
 export interface ScheduleOwner {
-  readonly reporter: Pick<Reporter, 'clock' | 'report' | 'log' | 'warn'>;
+  /** The name of the member or node. */
+  readonly instance: string;
+  readonly reporter: ScheduleReporter & { readonly clock: Clock };
   readonly drainTimeoutMs: number;
   /** Timers that stop with the owner, so that the timeout of a hung job does not keep the process alive. */
   readonly timers?: Timers;
@@ -29,21 +56,41 @@ export interface ScheduleOwner {
   /** Called once for each call of `schedule()`. Without it, an instance keeps leading while its job fails. */
   handoverFor?(name: string): FailureHandover;
   trackerFor?(name: string): TrackJob;
+  /** The name of an instance that is known to run release 2.0. It would stop at a paused or queued schedule. */
+  olderInstance?(): string | undefined;
 }
 
-export interface TriggerOptions extends Waiting {
+/** How a pool leads the shards of a group. */
+export type LeadShards = (
+  shards: { readonly name: string; readonly shards: number },
+  work: (leadership: Leadership & { readonly shard: number }) => Promise<void>,
+  options: InternalLeadOptions,
+) => Promise<void>;
+
+export interface GroupCall {
+  readonly group: GroupOfSchedules;
+  readonly job: ScheduleGroupJob;
+  readonly options: ScheduleGroupOptions;
+  readonly lead: LeadShards;
+  readonly trackerFor: (election: string) => TrackJob;
+}
+
+export interface RequestOptions extends Waiting {
   /** A request that repeats a recent id gets the same result, also from a later leader. */
   readonly id?: string | undefined;
   /** Only the leader of this term accepts the request. */
   readonly term?: Term | undefined;
+  /** See `TriggerRequest.command`. */
+  readonly command?: string | undefined;
 }
 
-/** The pending calls of `schedule()` on one node or pool. Each is leader work, done by a {@link Scheduler}. */
+/** The pending calls of `schedule()` on one node or pool. Each is leader work, done by a {@link Scheduler} or a group. */
 export class Schedules {
   readonly #owner: ScheduleOwner;
   readonly #registered = new Map<string, RegisteredSchedule>();
   readonly #leading = new Map<string, Scheduler>();
-  #triggers = 0;
+  readonly #groups = new Map<string, ScheduleGroup>();
+  #requests = 0;
 
   constructor(owner: ScheduleOwner) {
     this.#owner = owner;
@@ -51,67 +98,176 @@ export class Schedules {
 
   /** The field `schedules` of a status. It is absent if there are none. */
   status(): { readonly schedules?: readonly ScheduleStatus[] } {
-    const schedules = [...this.#registered].map(([name, schedule]) => {
-      const { pattern, timezone } = schedule.timetable;
-      return { name, pattern, timezone, ...this.#leading.get(name)?.status() };
-    });
+    const schedules = withGroupsMerged(this.published());
     return schedules.length === 0 ? {} : { schedules };
   }
 
+  /** What this instance tells other processes. They merge the shards of a group. */
+  published(): readonly ShardStatus[] {
+    const shards = [...this.#groups.values()].flatMap((group) => group.status());
+    return [...[...this.#registered.keys()].map((name) => this.#statusOf(name)), ...shards];
+  }
+
+  has(name: string): boolean {
+    const [group, id] = splitName(name);
+    return this.#registered.has(name) || this.#groups.get(group)?.has(id) === true;
+  }
+
+  names(): readonly string[] {
+    return [...this.#registered.keys(), ...[...this.#groups.values()].flatMap((group) => group.names())];
+  }
+
+  /** Those whose records are not in the pool's bucket. */
+  namesWithOwnStore(): readonly string[] {
+    return this.names().filter((name) => {
+      return (this.#registered.get(name) ?? this.#groups.get(splitName(name)[0]))?.store !== this.#owner.store;
+    });
+  }
+
+  /** The status of each schedule, as far as this instance knows it. */
+  list(): readonly ScheduleStatus[] {
+    return this.names().map((name) => this.#statusOf(name));
+  }
+
   /**
-   * Requests a manual run of a schedule that this instance leads. Resolves with its `scheduledAt` once that is durable.
-   * @throws GraftError `INVALID_OPTION`, `NOT_LEADER`, `BUSY` or `SCHEDULE_BLOCKED` if nothing was recorded; otherwise
-   *   `OUTCOME_UNKNOWN`.
+   * Records a request to a schedule that this instance leads. Resolves once it is durable, with the `scheduledAt` of its run.
+   * @throws GraftError `INVALID_OPTION`, `NOT_LEADER`, `BUSY`, `UPGRADE_NEEDED` or `SCHEDULE_BLOCKED` if nothing was
+   *   recorded; otherwise `OUTCOME_UNKNOWN`.
    */
-  async trigger(name: string, { id, term, signal }: TriggerOptions = {}): Promise<Date> {
+  async trigger(name: string, { id, term, command: text, signal }: RequestOptions = {}): Promise<Date> {
     signal?.throwIfAborted();
-    if (!this.#registered.has(name))
-      throw invalidOption("the schedule's name", name, 'give one that was passed to schedule()');
-    const scheduler = this.#leading.get(name);
+    if (!this.has(name)) throw unknownSchedule(name, this.names());
+    const [group, tenant] = splitName(name);
+    const scheduler = this.#leading.get(name) ?? this.#groups.get(group)?.schedulerOf(tenant);
     const ownTerm = scheduler?.term;
     if (scheduler === undefined || ownTerm === undefined || (term ?? ownTerm) !== ownTerm) {
       throw new GraftError('NOT_LEADER', `this instance does not lead schedule ${name}: trigger it on its leader`);
     }
-    this.#triggers += 1;
-    return await untilAborted(scheduler.trigger(id ?? `${ownTerm}.${this.#triggers}`), signal);
+    const command = readCommand(text);
+    if (command === undefined || command === 'status')
+      throw invalidOption('command', text, 'give pause, resume or a time');
+    const older = command === 'trigger' || command === 'resume' ? undefined : this.#owner.olderInstance?.();
+    if (older !== undefined) throw upgradeNeeded(name, older);
+    this.#requests += 1;
+    return await untilAborted(scheduler.request(id ?? `${ownTerm}.${this.#requests}`, command), signal);
+  }
+
+  /** Like {@link trigger}, but also returns the status of the schedule, and takes the command `status`. */
+  async serve(name: string, options: RequestOptions): Promise<TriggerOutcome> {
+    if (options.command === 'status')
+      return statusOutcome(name, this.has(name) ? [this.#statusOf(name)] : [], () => this.names());
+    const scheduledAtMs = (await this.trigger(name, options)).getTime();
+    return { scheduledAtMs, status: JSON.stringify(this.#statusOf(name)) };
   }
 
   /** Settles as `lead()` does. */
   async run(call: ScheduleCall): Promise<void> {
+    const { name, pattern, job, options } = call;
     const owner = this.#owner;
-    const policy = parseScheduleCall(call);
-    const { name, pattern, job } = call;
-    const { store = owner.store, timezone, signal } = call.options;
-    if (store === undefined) {
-      const advice =
-        'only a pool on PostgreSQL or JetStream has a place for the record of runs. See docs/guide/schedules.md';
-      throw new GraftError('INVALID_OPTION', `schedule ${name} needs the option store: ${advice}`);
-    }
-    if (this.#registered.has(name)) throw invalidOption("the schedule's name", name, 'it is already in use');
-    if (this.#registered.size >= MAX_SCHEDULES) {
-      throw new GraftError('INVALID_OPTION', `schedule ${name} is one too many: the limit is ${MAX_SCHEDULES}`);
-    }
-    const timetable = timetableOf(typeof pattern === 'string' ? parseCron(pattern, timezone) : pattern);
-    const { clock } = owner.reporter;
-    const { reporter, drainTimeoutMs, timers = clock } = owner;
-    const handover = owner.handoverFor?.(name);
-    const finishMs = call.options[FINISH_MS] ?? drainTimeoutMs;
-    const timing = { clock, timers, drainTimeoutMs, finishMs };
-    const track = owner.trackerFor?.(name);
-    const schedule = { name, job, track, timetable, policy, store, reporter, handover, ...timing };
-    this.#registered.set(name, schedule);
-    const stopWatching = store === owner.store ? owner.store.watch(name) : undefined;
+    let schedule: RegisteredSchedule;
     try {
-      new ScheduleLog(schedule).nextRuns(calendarMs(clock));
+      const common = this.#commonOf(name, parseScheduleCall(call), options);
+      const timetable = timetableOf(typeof pattern === 'string' ? parseCron(pattern, options.timezone) : pattern);
+      schedule = { ...common, job, timetable, track: owner.trackerFor?.(name), handover: owner.handoverFor?.(name) };
+    } catch (error) {
+      throw aboutSchedule(String(name), error);
+    }
+    this.#registered.set(name, schedule);
+    const stopWatching = this.#watch(schedule.store, name, (text) => this.#leading.get(name)?.observe(text));
+    try {
+      new ScheduleLog(schedule).nextRuns(calendarMs(schedule.clock));
       const work: Work = async (leadership) => {
         const scheduler = new Scheduler(schedule, leadership);
         this.#leading.set(name, scheduler);
         await scheduler.run().finally(() => this.#leading.delete(name));
       };
-      await owner.lead(name, work, { signal, retry: true, [EXTRA_DRAIN_MS]: timeToStopMs(finishMs) });
+      await owner.lead(name, work, leadOptionsOf(schedule, options));
     } finally {
       stopWatching?.();
       this.#registered.delete(name);
     }
   }
+
+  /** Settles as `lead()` does for shards. */
+  async runGroup({ group: given, job, options, lead, trackerFor }: GroupCall): Promise<void> {
+    checkOptions(given, { prefix: '', names: { name: true, schedules: true } });
+    const { name, schedules } = given;
+    if (!isNodeId(name)) throw invalidOption("the group's name", name, "give ASCII letters, digits, '_' and '-'");
+    const policy = parsePolicy(job, options, { ...SCHEDULE_OPTIONS, concurrency: integerIn(1, 10_000) });
+    const { concurrency = DEFAULT_CONCURRENCY, timeoutMs = DEFAULT_GROUP_TIMEOUT_MS, timezone } = options;
+    if (timezone !== undefined) parseCron('* * * * *', timezone);
+    if ([...this.#registered.keys()].some((each) => splitName(each)[0] === name)) throw nameInUse(name);
+    const common = this.#commonOf(name, { ...policy, timeoutMs }, options);
+    const { reporter } = common;
+    // A store that fails blocks all schedules at once.
+    const report = (error: GraftError) => reporter.report(error, error.code === 'SCHEDULE_BLOCKED' ? name : undefined);
+    const deps: ScheduleGroupDeps = {
+      common: {
+        ...common,
+        reporter: {
+          events: reporter.events,
+          log: reporter.log.bind(reporter),
+          warn: reporter.warn.bind(reporter),
+          report,
+        },
+      },
+      ...{ job, concurrency, timezone, trackerFor },
+      watch: (each, onValue) => this.#watch(common.store, each, onValue),
+    };
+    const [group, ended] = [new ScheduleGroup(deps, schedules), new AbortController()];
+    this.#groups.set(name, group);
+    void group.watchDate(ended.signal);
+    try {
+      const shards = { name: shardGroupName(name), shards: GROUP_SHARDS };
+      await lead(shards, (leadership) => group.lead(leadership.shard, leadership), leadOptionsOf(common, options));
+    } finally {
+      ended.abort();
+      this.#groups.delete(name);
+    }
+  }
+
+  /** See `Pool.setSchedules`. */
+  setList(name: string, schedules: readonly GroupSchedule[]): void {
+    const group = this.#groups.get(name);
+    if (group === undefined)
+      throw invalidOption("the group's name", name, 'call schedule({ name, schedules }, job) first');
+    group.setList(schedules);
+  }
+
+  #statusOf(name: string): ScheduleStatus {
+    const [schedule, scheduler] = [this.#registered.get(name), this.#leading.get(name)];
+    const [group, id] = splitName(name);
+    const ofGroup = schedule === undefined ? this.#groups.get(group)?.detailsOf(id) : undefined;
+    const { pattern = '', timezone = '' } = schedule?.timetable ?? {};
+    return ofGroup ?? { name, pattern, timezone, ...(scheduler && { ...scheduler.state(), runs: scheduler.runs() }) };
+  }
+
+  /** Checks that there is room for another call of `schedule()`. */
+  #commonOf(name: string, policy: SchedulePolicy, options: InternalScheduleOptions): ScheduleGroupDeps['common'] {
+    const { instance, reporter, drainTimeoutMs, timers = reporter.clock } = this.#owner;
+    const { store = this.#owner.store, [FINISH_MS]: finishMs = drainTimeoutMs } = options;
+    if (store === undefined) {
+      const advice =
+        'only a pool on PostgreSQL or JetStream has a place for the record of runs. See docs/guide/schedules.md';
+      throw new GraftError('INVALID_OPTION', `schedule ${name} needs the option store: ${advice}`);
+    }
+    if (this.#registered.has(name) || this.#groups.has(splitName(name)[0])) throw nameInUse(name);
+    if (this.#registered.size >= MAX_SCHEDULES) {
+      const text = `schedule ${name} is one too many: the limit is ${MAX_SCHEDULES}. For more, give a pool a group of schedules`;
+      throw new GraftError('INVALID_OPTION', text);
+    }
+    return { name, instance, policy, store, reporter, clock: reporter.clock, timers, drainTimeoutMs, finishMs };
+  }
+
+  #watch(store: ScheduleStore, name: string, onValue: (text: string | undefined) => void): (() => void) | undefined {
+    return store === this.#owner.store ? this.#owner.store.watch(name, onValue) : undefined;
+  }
+}
+
+function leadOptionsOf({ finishMs }: { readonly finishMs: number }, { signal }: Waiting): InternalLeadOptions {
+  return { signal, retry: true, [EXTRA_DRAIN_MS]: timeToStopMs(finishMs) };
+}
+
+function nameInUse(name: string): GraftError {
+  return invalidOption("the schedule's name", name, 'it is already in use');
 }

@@ -1,9 +1,10 @@
 import { type Clock, calendarMs } from '../runtime/clock.js';
+import { type ScheduleLogOptions, scheduleTime } from './schedule-log.js';
 
 /** Smaller steps apply at once. They include the hour of a hardware clock that is kept in local time. */
 const LARGE_STEP_MS = 61 * 60_000;
 /** Short, since users set the date forward to test a schedule. A longer error is left to the gaps in the record. */
-export const DATE_SETTLE_MS = 15_000;
+const DATE_SETTLE_MS = 15_000;
 
 /**
  * The date by which a leader runs a schedule. After a large step of the system's clock, it continues from the old date on
@@ -12,14 +13,14 @@ export const DATE_SETTLE_MS = 15_000;
  */
 export class SteadyDate {
   readonly #clock: Clock;
-  readonly #onStep: (toMs: number) => void;
+  readonly #log: Pick<ScheduleLogOptions, 'name' | 'reporter'>;
   /** The accepted date minus the monotonic time. */
   #offsetMs: number;
   #steppedAtMs: number | undefined;
 
-  constructor(clock: Clock, onStep: (toMs: number) => void) {
+  constructor(clock: Clock, log: Pick<ScheduleLogOptions, 'name' | 'reporter'>) {
     this.#clock = clock;
-    this.#onStep = onStep;
+    this.#log = log;
     this.#offsetMs = calendarMs(clock) - clock.nowMs();
   }
 
@@ -30,7 +31,9 @@ export class SteadyDate {
     if (Math.abs(wallMs - expectedMs) > LARGE_STEP_MS) {
       if (this.#steppedAtMs === undefined) {
         this.#steppedAtMs = nowMs;
-        this.#onStep(wallMs);
+        const { name, reporter } = this.#log;
+        const text = `ignores for ${DATE_SETTLE_MS / 1_000} s that the date has jumped to ${scheduleTime(wallMs)}`;
+        reporter.warn(`schedule ${name} ${text}: check the clock`, { schedule: name });
       }
       if (nowMs - this.#steppedAtMs < DATE_SETTLE_MS) return expectedMs;
     }

@@ -1,9 +1,11 @@
 import { GraftError } from '../base/errors.js';
 import { describe } from '../base/names.js';
 import type { Timers } from '../runtime/clock.js';
-import { ChildSignal, sleepUnlessAborted, type Waiting } from '../runtime/timeouts.js';
-import { encodeScheduleRecord, parseScheduleRecord, type ScheduleRecord } from './core/schedule.js';
-import type { ScheduleStore } from './options.js';
+import type { Permits } from '../runtime/concurrency.js';
+import { ChildSignal, sleepUnlessAborted, untilAborted, type Waiting } from '../runtime/timeouts.js';
+import { encodeScheduleRecord, parseScheduleRecord } from './core/record-json.js';
+import type { ScheduleRecord } from './core/schedule.js';
+import { MAX_BYTES, type SizedScheduleStore } from './options.js';
 
 const STORE_TIMEOUT_MS = 5_000;
 /** The timeout once leadership is lost. The instance cannot campaign until its work has returned. */
@@ -18,6 +20,14 @@ export interface StoredValue {
   readonly record: ScheduleRecord | undefined;
 }
 
+export interface StoredRecordOptions {
+  readonly name: string;
+  readonly store: SizedScheduleStore;
+  readonly clock: Timers;
+  /** Limits the calls that the schedules of a group have in flight. */
+  readonly calls?: Permits | undefined;
+}
+
 /**
  * One leadership's access to the record of a schedule. It caches the value until a write fails or its outcome is unknown.
  * Each call rejects after a timeout or when `stop` aborts, even if the store ignores its signal.
@@ -25,16 +35,25 @@ export interface StoredValue {
 export class StoredRecord {
   /** The last record that was read or written. */
   latest: ScheduleRecord | undefined;
+  /** The last value of which the store has told by itself. */
+  observed: string | undefined;
   readonly #name: string;
-  readonly #store: ScheduleStore;
+  readonly #store: SizedScheduleStore;
   readonly #timers: Timers;
+  readonly #calls: Permits | undefined;
   #cached: StoredValue | undefined;
   #conflicts = 0;
 
-  constructor(name: string, store: ScheduleStore, timers: Timers) {
+  constructor({ name, store, clock, calls }: StoredRecordOptions) {
     this.#name = name;
     this.#store = store;
-    this.#timers = timers;
+    this.#timers = clock;
+    this.#calls = calls;
+  }
+
+  /** Whether somebody else seems to have written since the last read or write. */
+  get isOutdated(): boolean {
+    return this.observed !== undefined && this.#cached !== undefined && this.observed !== this.#cached.text;
   }
 
   /** Whether an unexpected value can still be put down to a stale read. */
@@ -44,6 +63,7 @@ export class StoredRecord {
 
   invalidate(): void {
     this.#cached = undefined;
+    this.observed = undefined;
   }
 
   async read(stop: AbortSignal): Promise<StoredValue> {
@@ -68,7 +88,7 @@ export class StoredRecord {
   async write(record: ScheduleRecord, stop: AbortSignal): Promise<boolean> {
     const expected = this.#cached?.text;
     this.invalidate();
-    const text = encodeScheduleRecord(record);
+    const text = encodeScheduleRecord(record, this.#store[MAX_BYTES]);
     const isWritten: unknown = await this.#call(
       (waiting) => this.#store.replace(this.#name, expected, text, waiting),
       stop,
@@ -105,20 +125,33 @@ export class StoredRecord {
   }
 
   async #call<Result>(call: (waiting: Waiting) => Promise<Result>, stop: AbortSignal): Promise<Result> {
-    const timeoutMs = stop.aborted ? LAST_TRY_MS : STORE_TIMEOUT_MS;
-    const child = new ChildSignal(stop.aborted ? undefined : stop);
-    const { signal } = child;
-    const timer = this.#timers.setTimer(timeoutMs, () => {
-      child.abort(new GraftError('NO_ANSWER', `no response within ${timeoutMs} ms`));
-    });
+    if (stop.aborted) return await withStoreTimeout(this.#timers, undefined, call, LAST_TRY_MS);
+    const permit = this.#calls?.acquire();
     try {
-      return await new Promise<Result>((resolve, reject) => {
-        signal.addEventListener('abort', () => reject(signal.reason));
-        Promise.resolve(call({ signal })).then(resolve, reject);
-      });
+      if (permit !== undefined) await untilAborted(permit, stop);
+      return await withStoreTimeout(this.#timers, stop, call);
     } finally {
-      timer.cancel();
-      child.detach();
+      void permit?.then((release) => release());
     }
+  }
+}
+
+/** Rejects after the timeout or when `stop` aborts, even if the store ignores its signal. */
+export async function withStoreTimeout<Result>(
+  timers: Timers,
+  stop: AbortSignal | undefined,
+  call: (waiting: Waiting) => Promise<Result>,
+  timeoutMs: number = STORE_TIMEOUT_MS,
+): Promise<Result> {
+  const child = new ChildSignal(stop);
+  const { signal } = child;
+  const timer = timers.setTimer(timeoutMs, () => {
+    child.abort(new GraftError('NO_ANSWER', `no response within ${timeoutMs} ms`));
+  });
+  try {
+    return await untilAborted(Promise.resolve(call({ signal })), signal);
+  } finally {
+    timer.cancel();
+    child.detach();
   }
 }

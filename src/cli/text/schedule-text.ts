@@ -1,24 +1,73 @@
-import type { RunStatus, ScheduleStatus } from '../../schedule/core/schedule.js';
+import type { PastRun, RunStatus, ScheduleCounts, ScheduleStatus } from '../../schedule/core/schedule.js';
 import { scheduleFinding } from '../../schedule/core/schedule-finding.js';
-import type { ScheduleView, StateView } from '../dashboard/page-protocol.js';
+import type { RunView, ScheduleView, StateView } from '../dashboard/page-protocol.js';
 import { type Terminal, table } from '../output/terminal.js';
 import { elapsed } from './time-text.js';
 
 const HEADINGS: readonly string[] = ['schedule', 'pattern', 'last run', 'next run', 'last success', 'state'];
+const RUN_HEADINGS: readonly string[] = [
+  'scheduled',
+  'outcome',
+  'attempts',
+  'started',
+  'duration',
+  'instance',
+  'error',
+];
+const RUN_TONES = {
+  running: 'unseen',
+  finished: 'good',
+  failed: 'bad',
+  interrupted: 'warn',
+  abandoned: 'bad',
+} as const;
 const COLOURS = { good: 'green', warn: 'yellow', bad: 'red', unseen: 'dim' } as const;
 
 /** Describes a schedule for the terminal and the dashboard. */
 export function scheduleViewOf(schedule: ScheduleStatus): ScheduleView {
-  const { name, pattern, timezone, last, nextMs, lastSuccessMs, error = '' } = schedule;
+  const { name, pattern, timezone, last, nextMs, lastSuccessMs, error = '', counts, runs = [] } = schedule;
   return {
     name,
-    pattern: `${pattern} (${timezone})`,
+    pattern: counts === undefined ? (pattern && `${pattern} (${timezone})`) || '-' : `a group of ${counts.schedules}`,
     state: stateOf(schedule),
     lastRun: last === undefined ? '-' : runText(last),
     nextRun: secondText(nextMs),
     lastSuccess: secondText(lastSuccessMs),
     error,
+    runs: runs.map(runViewOf),
   };
+}
+
+function runViewOf({
+  atMs,
+  state,
+  isManual,
+  attempt,
+  startMs,
+  durationMs,
+  instance = '-',
+  error = '',
+}: PastRun): RunView {
+  // The time of an extra run has milliseconds, which `graft trigger --at` needs.
+  const scheduled = new Date(atMs).toISOString().replace('.000Z', 'Z');
+  const outcome = { tone: RUN_TONES[state], text: isManual ? `${state}, manual` : state };
+  const duration = durationMs === undefined ? '-' : durationMs < 1_000 ? `${durationMs} ms` : elapsed(durationMs);
+  return { scheduled, outcome, attempts: String(attempt), started: secondText(startMs), duration, instance, error };
+}
+
+export function runLines(runs: readonly PastRun[], terminal: Terminal): readonly string[] {
+  const rows = runs.map(runViewOf).map(({ scheduled, outcome, attempts, started, duration, instance, error }) => {
+    return [
+      scheduled,
+      terminal.paint(COLOURS[outcome.tone], outcome.text),
+      attempts,
+      started,
+      duration,
+      instance,
+      error,
+    ];
+  });
+  return table([RUN_HEADINGS.map((heading) => terminal.paint('dim', heading)), ...rows]);
 }
 
 /** Renders the schedules, with an empty line after them. Their errors are among the messages of the verdict. */
@@ -26,14 +75,16 @@ export function scheduleLines(
   schedules: readonly ScheduleStatus[] | undefined,
   terminal: Terminal,
   omitted = 0,
+  layout: 'table' | 'blocks' = Number.isFinite(terminal.width) ? 'blocks' : 'table',
 ): readonly string[] {
-  if (omitted > 0) return [...scheduleLines(schedules, terminal), `schedules that are not shown: ${omitted}`, ''];
+  if (omitted > 0)
+    return [...scheduleLines(schedules, terminal, 0, layout), `schedules that are not shown: ${omitted}`, ''];
   if (schedules === undefined || schedules.length === 0) return [];
   const headings = HEADINGS.map((heading) => terminal.paint('dim', heading));
   const rows = schedules.map(scheduleViewOf).map(({ name, pattern, lastRun, nextRun, lastSuccess, state }) => {
     return [name, pattern, lastRun, nextRun, lastSuccess, terminal.paint(COLOURS[state.tone], state.text)];
   });
-  if (!Number.isFinite(terminal.width)) return [...table([headings, ...rows]), ''];
+  if (layout === 'table') return [...table([headings, ...rows]), ''];
   // A pattern and three timestamps do not fit on one line of a terminal.
   return rows.flatMap(([name = '', pattern, ...values]) => [
     `schedule ${terminal.paint('bold', name)}: ${pattern}`,
@@ -43,6 +94,23 @@ export function scheduleLines(
 }
 
 function stateOf(schedule: ScheduleStatus): StateView {
+  const { pausedMs, counts } = schedule;
+  if (counts !== undefined) return groupStateOf(counts);
+  if (pausedMs === undefined) return runningStateOf(schedule);
+  const text = `paused for ${elapsed(Math.max(0, Date.now() - pausedMs))}`;
+  if (scheduleFinding(schedule) === undefined) return { tone: 'warn', text };
+  return { tone: 'bad', text: `${runningStateOf({ ...schedule, retryAtMs: undefined }).text}, ${text}` };
+}
+
+function groupStateOf(counts: ScheduleCounts): StateView {
+  const parts = (['failing', 'paused', 'waiting'] as const).filter((each) => counts[each] > 0);
+  return {
+    tone: counts.failing > 0 ? 'bad' : 'good',
+    text: parts.map((each) => `${counts[each]} ${each}`).join(', ') || 'ok',
+  };
+}
+
+function runningStateOf(schedule: ScheduleStatus): StateView {
   const { last, nextMs, problem, overdueMs, retryAtMs } = schedule;
   if (scheduleFinding(schedule) === undefined) {
     // Only the leader of a schedule knows its runs.

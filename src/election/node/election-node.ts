@@ -21,9 +21,17 @@ import type { Work } from '../../runtime/work/leader-task.js';
 import type { LeaderTasks } from '../../runtime/work/leader-tasks.js';
 import type { CronLike } from '../../schedule/cron.js';
 import type { ScheduledJob, ScheduleOptions } from '../../schedule/options.js';
-import { Schedules, type TriggerOptions } from '../../schedule/schedules.js';
+import {
+  type ScheduleAccess,
+  type ScheduleControls,
+  scheduleControls,
+  type TriggerOptions,
+  triggerRun,
+} from '../../schedule/schedule-controls.js';
+import { type RequestOptions, Schedules } from '../../schedule/schedules.js';
 import type { Settings } from '../core/options.js';
 import type { NodeReporter } from './node-reporter.js';
+import { nodeScheduleAccess } from './node-schedules.js';
 import type { NodeStatus } from './status.js';
 
 /** Options of `transfer()`. */
@@ -157,8 +165,11 @@ export interface NodeBackend
 /** The methods of an {@link ElectionNode}, where they are documented. Checks the arguments and calls the backend. */
 export class NodeApi implements ElectionNode {
   readonly id: NodeId;
+  /** Lists, pauses and removes the schedules of {@link schedule}, and returns their past runs. */
+  readonly schedules: ScheduleControls;
   readonly #backend: NodeBackend;
   readonly #schedules: Schedules;
+  readonly #scheduleAccess: ScheduleAccess;
   #hasWarnedNeverLeads = false;
 
   /** @internal */
@@ -166,11 +177,14 @@ export class NodeApi implements ElectionNode {
     this.id = backend.settings.id;
     this.#backend = backend;
     this.#schedules = new Schedules({
+      instance: this.id,
       reporter: backend.reporter,
       drainTimeoutMs: backend.leaderTasks.drainTimeoutMs,
       timers: backend.leaderTasks.timers,
       lead: (_name, work, options) => this.lead(work, options),
     });
+    this.#scheduleAccess = nodeScheduleAccess(this.#schedules, backend, (call) => this.#assertOpen(call));
+    this.schedules = scheduleControls(this.#scheduleAccess);
   }
 
   get state(): State {
@@ -259,21 +273,15 @@ export class NodeApi implements ElectionNode {
   }
 
   /**
-   * Requests a run of a schedule now. Call it on the leader. The run starts when the current one has ended, even if
-   * the leader changes. See docs/guide/schedules.md.
+   * Requests a run of a schedule now, as `Pool.trigger` does. Call it on the leader. The run starts when the current one has
+   * ended, even if the leader changes. See docs/guide/schedules.md.
    *
    * @returns the run's `scheduledAt`, once the request is durable. It does not wait for the run.
    * @throws GraftError `OUTCOME_UNKNOWN` or the reason of `signal`, after which the run may still start. Nothing was
    *   recorded after `NOT_LEADER`, `SCHEDULE_BLOCKED`, `BUSY`, `INVALID_OPTION` or `NODE_CLOSED`.
    */
-  async trigger(name: string, options: Waiting = {}): Promise<Date> {
-    const signal = checkWaiting('trigger', options);
-    signal?.throwIfAborted();
-    this.#assertOpen('trigger');
-    const { fencingToken: term, leader = 'nobody' } = this.#backend;
-    if (term !== undefined) return await this.#schedules.trigger(name, { term, signal });
-    const text = `node ${this.id} does not lead; ${leader} does, as far as is known`;
-    throw new GraftError('NOT_LEADER', `${text}: call trigger() on the leader, or use graft trigger`);
+  trigger(name: string, options: TriggerOptions = {}): Promise<Date> {
+    return triggerRun(this.#scheduleAccess, name, options);
   }
 
   async transfer(options: TransferOptions = {}): Promise<NodeId> {
@@ -349,7 +357,7 @@ export class NodeApi implements ElectionNode {
 export async function triggerServed(
   { schedules, settings }: NodeBackend,
   name: string,
-  options: TriggerOptions,
+  options: RequestOptions,
 ): Promise<Date> {
   if (schedules !== undefined) return await schedules.trigger(name, options);
   throw new GraftError('INVALID_OPTION', `node ${settings.id} has no schedule ${name}: it has not called schedule()`);

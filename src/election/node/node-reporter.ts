@@ -17,6 +17,7 @@ const NODE_EVENTS: OptionNames<NodeEvents> = {
   elected: true,
   deposed: true,
   leaderChange: true,
+  run: true,
   asyncError: true,
 };
 

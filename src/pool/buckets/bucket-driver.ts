@@ -59,8 +59,12 @@ export interface OpenBucket {
   readonly misfit?: string | undefined;
   /** The payload limit in bytes, if there is one. It may change after a reconnect. */
   readonly longestPayload?: number | undefined;
+  /** The size limit of a value in bytes, if the bucket has one of its own. */
+  readonly longestValue?: number | undefined;
   read(request: number, key: string): void;
   write(request: number, write: BucketWrite): void;
+  /** Lists the keys below `prefix`, which ends in a dot, without it. Resolves with `undefined` if that fails. */
+  keys(prefix: string): Promise<readonly string[] | undefined>;
   /** Sends `payload` to all users of the same scope that have this `ear`. */
   tell(ear: string, payload: Uint8Array): void;
   /** Idempotent. */
@@ -93,13 +97,11 @@ export interface BucketServer {
   readonly answers: boolean;
 }
 
-/** An operator's view of a bucket, which changes no key. A request that fails resolves with `undefined`. */
-export interface ObservedBucket extends Pick<OpenBucket, 'tell' | 'close'> {
+/** An operator's view of a bucket, which writes only the records of schedules. A request that fails resolves with `undefined`. */
+export interface ObservedBucket extends Pick<OpenBucket, 'read' | 'write' | 'keys' | 'tell' | 'close'> {
   readonly words: BucketWords;
   /** How long the response to a notice can take although nothing is wrong, since the driver polls. */
   readonly responseMs: number;
-  /** Lists the keys below `prefix`, which ends in a dot, without it. */
-  keys(prefix: string): Promise<readonly string[] | undefined>;
   /** Reads a key, with the server's time of its last write. */
   get(key: string): Promise<{ readonly value?: Uint8Array | undefined; readonly writtenMs?: number } | undefined>;
   /** Queries which servers hold the bucket. */

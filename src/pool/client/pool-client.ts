@@ -4,11 +4,13 @@ import { isNodeId, type NodeId, parseNodeId } from '../../base/names.js';
 import { systemClock } from '../../runtime/clock.js';
 import { ChildSignal, pause } from '../../runtime/timeouts.js';
 import { warn } from '../../runtime/warnings.js';
+import type { WatchedScheduleStore } from '../../schedule/options.js';
 import type { ChannelDriver } from '../../transport/channel-driver.js';
 import type { ObservableBucketDriver, ObservedBucket } from '../buckets/bucket-driver.js';
 import { AMONG_VOTERS, openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
 import { type ElectionName, MAX_RANDOM_ID, type PoolName, type Session } from '../core/ids.js';
 import { bucketNameOf } from '../core/jetstream/bucket-identity.js';
+import { BucketScheduleStore } from '../member/bucket-schedule-store.js';
 import type { LeaderSource } from '../member/leaders/leader-source.js';
 import { type VoterConnection, VoterLeaders } from '../member/leaders/voter-leaders.js';
 import { DEFAULT_BUCKET } from '../member/options.js';
@@ -60,6 +62,8 @@ export interface PoolClient extends AsyncDisposable, TriggerLink {
   overview(pool: PoolName, options: QueryOptions, election?: ElectionName): Promise<PoolOverview>;
   /** With voters, finds leaders that the last {@link overview} had no room for. It costs them far less than that. */
   readonly leaders?: LeaderSource;
+  /** Without voters, the records of the schedules. */
+  readonly records?: WatchedScheduleStore;
   /** The server's error, if this user lacks a permission. */
   readonly refusal: GraftError | undefined;
   /** Asks a member to step down. There is no response: poll {@link overview} for the result. */
@@ -185,6 +189,7 @@ export class VoterClient implements PoolClient, VoterConnection {
 /** Queries the members of a pool on JetStream or PostgreSQL, and the servers that hold its bucket. */
 export class BucketClient implements PoolClient {
   onTriggerResponse: PoolClient['onTriggerResponse'];
+  readonly records: BucketScheduleStore;
   readonly #inbox = randomUUID();
   readonly #reports = new Map<Session, MemberReport>();
   readonly #bucketName: string;
@@ -194,7 +199,9 @@ export class BucketClient implements PoolClient {
   #hasWarned = false;
   #refusal: GraftError | undefined;
 
-  private constructor(bucketName: string) {
+  private constructor(pool: PoolName, bucketName: string) {
+    let requests = 0;
+    this.records = new BucketScheduleStore(pool, systemClock, () => ++requests);
     this.#bucketName = bucketName;
   }
 
@@ -204,7 +211,7 @@ export class BucketClient implements PoolClient {
     { pool, bucket }: { readonly pool: PoolName; readonly bucket: string },
     signal: AbortSignal,
   ): Promise<BucketClient> {
-    const client = new BucketClient(bucket);
+    const client = new BucketClient(pool, bucket);
     const onError = (error: GraftError): void => {
       if (error.code !== 'DRIVER_FAILED') return;
       // Only the search for orphans reads keys, so that permission is optional.
@@ -218,7 +225,7 @@ export class BucketClient implements PoolClient {
         scope: pool,
         subject: `graft-pool.${pool}`,
         ear: client.#inbox,
-        answered: () => undefined,
+        answered: (request, reply) => client.records.receive(request, reply),
         heard: (key) => client.#orphans?.invalidate(key),
         missed: () => client.#orphans?.invalidate(),
         told: (payload) => {
@@ -232,6 +239,7 @@ export class BucketClient implements PoolClient {
       },
       signal,
     );
+    client.records.use(client.#bucket);
     client.#orphans = new BucketOrphans(client.#bucket, pool);
     return client;
   }

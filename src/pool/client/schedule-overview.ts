@@ -1,5 +1,6 @@
 import type { ScheduleStatus } from '../../schedule/core/schedule.js';
 import { type ListedSchedules, parseRelayedSchedules } from '../../schedule/core/schedule-json.js';
+import { byScheduleName, withGroupsMerged } from '../../schedule/core/schedule-status.js';
 import type { MemberReport } from '../wire/bucket-json.js';
 import type { PoolReport } from '../wire/codec.js';
 
@@ -16,7 +17,7 @@ export function schedulesOf(reports: readonly MemberReport[]): readonly Schedule
     // If the leader had no room for a schedule, a follower's entry would show it as one that has never run.
     for (const [name, term] of terms) if (term > (newest.get(name)?.term ?? 0)) newest.set(name, { term });
   }
-  return [...newest.values()].flatMap(({ status }) => status ?? []).sort(byName);
+  return withGroupsMerged([...newest.values()].flatMap(({ status }) => status ?? [])).toSorted(byScheduleName);
 }
 
 /** The field `omittedSchedules` of an overview on JetStream. */
@@ -32,11 +33,7 @@ export function relayedSchedulesOf(reports: readonly PoolReport[]): ListedSchedu
   const newest = new Map(oldestFirst.map(({ term: _term, frame: _frame, ...status }) => [status.name, status]));
   const total = Math.max(...lists.map(({ schedules, omittedSchedules = 0 }) => schedules.length + omittedSchedules));
   return {
-    ...(newest.size > 0 && { schedules: [...newest.values()].sort(byName) }),
+    ...(newest.size > 0 && { schedules: withGroupsMerged([...newest.values()]).toSorted(byScheduleName) }),
     ...(total > newest.size && { omittedSchedules: total - newest.size }),
   };
-}
-
-function byName(one: ScheduleStatus, other: ScheduleStatus): number {
-  return one.name < other.name ? -1 : 1;
 }

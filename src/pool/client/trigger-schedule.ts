@@ -1,38 +1,69 @@
 import { GraftError } from '../../base/errors.js';
-import { type TriggerCall, triggerOnLeader } from '../../schedule/remote-trigger.js';
-import { type PoolName, parseElectionName } from '../core/ids.js';
+import { systemClock } from '../../runtime/clock.js';
+import type { ListedSchedules } from '../../schedule/core/schedule-json.js';
+import { byScheduleName } from '../../schedule/core/schedule-status.js';
+import type { TriggerOutcome } from '../../schedule/core/trigger.js';
+import { listStored, withoutLeader } from '../../schedule/direct-access.js';
+import { electionsOf } from '../../schedule/group-list.js';
+import { stillScheduled, type TriggerCall, triggerOnLeader, unknownSchedule } from '../../schedule/remote-trigger.js';
+import { isElectionName, type PoolName } from '../core/ids.js';
 import { type TriggerAddressee, TriggerSender } from '../trigger-sender.js';
 import type { PoolClient } from './pool-client.js';
 import type { PoolOverview } from './pool-overview.js';
 
 const QUERY_TIMEOUT_MS = 1_000;
-const MAX_NAMED = 10;
 
-/** Does what `Pool.trigger` does, from outside the pool. */
-export async function triggerInPool(client: PoolClient, pool: PoolName, call: TriggerCall): Promise<Date> {
-  const election = parseElectionName(call.schedule);
-  const query = { timeoutMs: Math.min(call.timeoutMs, QUERY_TIMEOUT_MS), signal: call.signal };
+/** Does what `Pool.trigger` and `Pool.schedules` do, from outside the pool. */
+export async function triggerInPool(client: PoolClient, pool: PoolName, call: TriggerCall): Promise<TriggerOutcome> {
+  const { schedule, command, signal } = call;
+  const query = { timeoutMs: Math.min(call.timeoutMs, QUERY_TIMEOUT_MS), signal };
   const sender = new TriggerSender(client, call);
   client.onTriggerResponse = (response) => sender.receive(response);
-  let hasSeenLeader = false;
+  let hasSeenElection = false;
+  let overview: PoolOverview | undefined;
+  const names = (): string[] => (overview?.schedules ?? []).filter(({ counts }) => !counts).map(({ name }) => name);
   const findLeader = async (): Promise<TriggerAddressee> => {
-    const overview = await client.overview(pool, query, election);
-    const found = overview.elections.find((each) => each.election === election);
-    if (found?.leader !== undefined && found.session !== undefined) {
-      hasSeenLeader = true;
-      return { member: found.leader, session: found.session, term: found.term };
+    for (const election of electionsOf(schedule).filter(isElectionName)) {
+      overview = await client.overview(pool, query, election);
+      const found = overview.elections.find((each) => each.election === election);
+      hasSeenElection ||= found !== undefined;
+      if (found?.leader !== undefined && found.session !== undefined) {
+        return { member: found.leader, session: found.session, term: found.term };
+      }
+      if (found !== undefined || overview.memberCount === 0) break;
     }
-    if (found === undefined && !hasSeenLeader) checkName(overview, election);
-    throw new GraftError('NO_LEADER', `nobody leads schedule ${election} in pool ${pool}: see graft status`);
+    throw new GraftError('NO_LEADER', `nobody leads schedule ${schedule} in pool ${pool}: see graft status`);
   };
-  return await triggerOnLeader({ findLeader, send: (leader, request) => sender.send(leader, request) }, call);
+  const bypass = async (error: GraftError): Promise<TriggerOutcome> => {
+    const { records: bucket } = client;
+    const isLeaderless = error.code === 'NO_LEADER';
+    if (isLeaderless && command === 'remove' && names().includes(schedule)) throw stillScheduled(schedule);
+    // Voters know all schedules, except those of a drained member, which has left its elections.
+    const isComplete = overview?.memberCount && !overview.members.some(({ isDraining }) => isDraining);
+    const isUnknown = isLeaderless && !hasSeenElection && !names().includes(schedule);
+    if (bucket === undefined && command !== 'remove' && isComplete && isUnknown)
+      throw unknownSchedule(schedule, names());
+    const known = (): string[] => (hasSeenElection && command !== 'remove' ? [schedule] : names());
+    return await withoutLeader({ bucket, names: known }, call, error).catch((failure: unknown) => {
+      throw client.refusal ?? failure;
+    });
+  };
+  return await triggerOnLeader(
+    { findLeader, send: (leader, request) => sender.send(leader, request), withoutLeader: bypass },
+    call,
+  );
 }
 
-/** A drained member has left its elections, so it may have a schedule that nobody lists. */
-function checkName({ pool, memberCount, members, schedules = [] }: PoolOverview, schedule: string): void {
-  const names = schedules.map(({ name }) => name);
-  if (memberCount === 0 || members.some(({ isDraining }) => isDraining) || names.includes(schedule)) return;
-  const more = names.length > MAX_NAMED ? ' and more' : '';
-  const known = names.length === 0 ? 'see graft status' : `it has ${names.slice(0, MAX_NAMED).join(', ')}${more}`;
-  throw new GraftError('INVALID_OPTION', `pool ${pool} has no schedule ${schedule}: ${known}`);
+/** Does what `Pool.schedules.list` does. Only a leader knows why it is blocked, so its report of that counts. */
+export async function listInPool(client: PoolClient, pool: PoolName, signal: AbortSignal): Promise<ListedSchedules> {
+  const [{ schedules = [], omittedSchedules = 0 }, stored] = await Promise.all([
+    client.overview(pool, { timeoutMs: QUERY_TIMEOUT_MS, signal }),
+    client.records && listStored(client.records, systemClock, signal),
+  ]).catch((error: unknown) => {
+    throw client.refusal ?? error;
+  });
+  if (stored === undefined) return { schedules, omittedSchedules };
+  const reported = schedules.filter(({ counts }) => counts === undefined);
+  const all = [...reported, ...stored, ...reported.filter(({ problem }) => problem !== undefined)];
+  return { schedules: [...new Map(all.map((status) => [status.name, status])).values()].sort(byScheduleName) };
 }

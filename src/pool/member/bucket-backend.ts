@@ -28,6 +28,7 @@ import { BucketScheduleStore } from './bucket-schedule-store.js';
 import { FitnessReport } from './fitness-report.js';
 import { BucketLeaders } from './leaders/bucket-leaders.js';
 import type { BackendOwner, MemberListener, PoolBackend } from './member.js';
+import { OlderMembers, withRelease } from './older-members.js';
 import type { BucketSettings, PoolSettings } from './options.js';
 import type { OwnProfile } from './own-profile.js';
 
@@ -47,6 +48,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   readonly #profile: OwnProfile;
   readonly #groups = new Map<ElectionName, ShardGroup>();
   readonly #fitness: FitnessReport;
+  readonly #older: OlderMembers;
   #leaders: BucketLeaders | undefined;
   #listener: MemberListener | undefined;
   #bucket: OpenBucket | undefined;
@@ -64,6 +66,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
     this.rules = new BucketMemberRules({ settings: { ...settings.member, promiseMs, words }, rng: settings.rng });
     this.promiseMs = promiseMs;
     this.scheduleStore = new BucketScheduleStore(settings.pool, settings.runtime.clock, this.#nextRequest);
+    this.#older = new OlderMembers(settings.runtime.clock);
     this.#settings = settings;
     this.#bucketSettings = bucketSettings;
     this.#profile = profile;
@@ -104,7 +107,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
           if (problem !== undefined) listener.report(new GraftError('BUCKET_SILENT', problem));
         },
         heard: (key, value) => {
-          this.scheduleStore.refresh(key);
+          this.scheduleStore.refresh(key, value);
           const write = decodeObservedWrite(key.slice(pool.length + 1), value);
           if (write === undefined) return;
           this.#leaders?.observe(write);
@@ -112,6 +115,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
         },
         told: (payload) => {
           const notice = decodeNotice(payload);
+          if (notice !== undefined) this.#older.receive(notice);
           if (notice === undefined) this.#receiveTrigger(payload, listener);
           else if (notice.kind === 'rollCall') this.#sendReport(notice, owner.status());
           else if (notice.kind !== 'stepDown' && notice.kind !== 'drain') postIfOpen({ kind: 'notice', notice });
@@ -130,6 +134,10 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
       signal,
     );
     this.scheduleStore.use(this.#bucket);
+  }
+
+  get olderMember(): string | undefined {
+    return this.#older.any();
   }
 
   get allTurnsMs(): number {
@@ -168,7 +176,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
 
   send(message: BucketMessage): void {
     if (message.kind === 'notify') {
-      this.#bucket?.tell(MEMBERS_EAR, encodeRecord(message.notice));
+      this.#bucket?.tell(MEMBERS_EAR, encodeRecord(withRelease(message.notice)));
       return;
     }
     this.#checkSilence();

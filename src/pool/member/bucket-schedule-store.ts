@@ -1,8 +1,10 @@
+import { GraftError } from '../../base/errors.js';
 import { type Clock, calendarMs } from '../../runtime/clock.js';
+import { forEachAtOnce } from '../../runtime/concurrency.js';
 import { onAbort, sleepUnlessAborted, type Waiting } from '../../runtime/timeouts.js';
-import { parseScheduleRecord } from '../../schedule/core/schedule.js';
+import { MAX_RECORD_LENGTH, parseScheduleRecord } from '../../schedule/core/record-json.js';
 import { isRolledBack } from '../../schedule/core/schedule-rules.js';
-import type { WatchedScheduleStore } from '../../schedule/options.js';
+import { MAX_BYTES, type WatchedScheduleStore } from '../../schedule/options.js';
 import type { BucketEntry, BucketReply, OpenBucket } from '../buckets/bucket-driver.js';
 import { decodeIdentity, IDENTITY_KEY, scheduleKey } from '../wire/bucket-json.js';
 
@@ -10,6 +12,11 @@ import { decodeIdentity, IDENTITY_KEY, scheduleKey } from '../wire/bucket-json.j
 const RESEND_MS = 1_000;
 /** Lets the bucket store a write that was only observed, and limits the reads for a busy schedule. */
 const REFRESH_DELAY_MS = 200;
+const READS_AT_ONCE = 32;
+/** Beyond this, a record that is not watched is forgotten. */
+const MAX_KNOWN = 200_000;
+
+type Bucket = Pick<OpenBucket, 'read' | 'write' | 'keys' | 'longestValue'>;
 
 interface KnownValue {
   readonly revision: number;
@@ -22,7 +29,8 @@ interface KnownValue {
  * Keeps the records of a pool's schedules in its bucket. It shares the open bucket with the elections.
  *
  * A bucket can lose acknowledged writes, or be recreated. So every member that has a schedule remembers its newest
- * record, and any read that shows such a loss writes that record back.
+ * record, and any read that shows such a loss writes that record back. A record that is no longer watched is remembered until
+ * somebody else writes it, since the shards of a group may move in the same failover.
  */
 export class BucketScheduleStore implements WatchedScheduleStore {
   readonly #pool: string;
@@ -31,13 +39,12 @@ export class BucketScheduleStore implements WatchedScheduleStore {
   readonly #pending = new Map<number, (reply: BucketReply) => void>();
   /** The latest value of each schedule, whose revision a write has to name. */
   readonly #known = new Map<string, KnownValue>();
-  /** The names of this member's schedules, by key. */
-  readonly #watched = new Map<string, string>();
-  /** The schedules whose record is to be read again. */
-  readonly #outdated = new Set<string>();
+  readonly #watched = new Map<string, (text: string | undefined) => void>();
+  /** The schedules whose record is to be read again, unless it is known to be the observed value by then. */
+  readonly #outdated = new Map<string, Uint8Array | undefined>();
   readonly #closed = new AbortController();
   #isRefreshing = false;
-  #bucket: OpenBucket | undefined;
+  #bucket: Bucket | undefined;
   #bucketId: number | undefined;
 
   constructor(pool: string, clock: Clock, nextRequest: () => number) {
@@ -46,7 +53,11 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     this.#nextRequest = nextRequest;
   }
 
-  use(bucket: OpenBucket): void {
+  get [MAX_BYTES](): number {
+    return Math.min(this.#bucket?.longestValue ?? MAX_RECORD_LENGTH, MAX_RECORD_LENGTH);
+  }
+
+  use(bucket: Bucket): void {
     this.#bucket = bucket;
   }
 
@@ -58,24 +69,21 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     this.#pending.get(request)?.(reply);
   }
 
-  watch(name: string): () => void {
-    const key = this.#keyOf(name);
-    this.#watched.set(key, name);
-    this.refresh(key);
-    return () => this.#watched.delete(key);
+  watch(name: string, onValue: (text: string | undefined) => void): () => void {
+    this.#watched.set(name, onValue);
+    this.#readSoon(name, undefined);
+    return () => this.#watched.delete(name);
   }
 
-  /** Reads a key soon, if it is that of a watched record. An observed value would not do: the bucket may reject it. */
-  refresh(key: string): void {
-    const name = this.#watched.get(key);
-    if (name === undefined) return;
-    this.#outdated.add(name);
-    if (!this.#isRefreshing) void this.#readOutdated();
+  /** Reads a key soon, if it is that of a remembered record. The observed value would not do: the bucket may reject it. */
+  refresh(key: string, observed: Uint8Array): void {
+    const name = key.startsWith(this.#keyOf('')) ? key.slice(this.#keyOf('').length) : '';
+    if (this.#watched.has(name) || this.#known.has(name)) this.#readSoon(name, observed);
   }
 
   /** Call this when writes may have been missed or lost. */
   refreshAll(): void {
-    for (const key of this.#watched.keys()) this.refresh(key);
+    for (const name of [...this.#watched.keys(), ...this.#known.keys()]) this.#readSoon(name, undefined);
   }
 
   noteBucketId(id: number): void {
@@ -84,8 +92,9 @@ export class BucketScheduleStore implements WatchedScheduleStore {
   }
 
   async read(name: string, waiting: Waiting): Promise<string | undefined> {
+    this.#outdated.delete(name);
     const { revision, value } = await this.#readKey(this.#keyOf(name), waiting);
-    const stored = { revision, text: value && new TextDecoder().decode(value), bucketId: this.#bucketId };
+    const stored = { revision, text: textOf(value), bucketId: this.#bucketId };
     const newest = this.#known.get(name);
     if (newest?.text !== undefined) {
       const isLost = revision === 0 ? await this.#isRecreated(newest, waiting) : this.#isRolledBack(stored, newest);
@@ -95,8 +104,19 @@ export class BucketScheduleStore implements WatchedScheduleStore {
         return newest.text;
       }
     }
-    this.#known.set(name, stored);
+    this.#remember(name, stored);
     return stored.text;
+  }
+
+  async peek(name: string, waiting: Waiting): Promise<string | undefined> {
+    return textOf((await this.#readKey(this.#keyOf(name), waiting)).value);
+  }
+
+  async names(): Promise<readonly string[]> {
+    const names = await this.#bucket?.keys(this.#keyOf(''));
+    if (names === undefined)
+      throw new GraftError('NO_ANSWER', 'the records of the schedules were not listed: try again');
+    return names;
   }
 
   async replace(name: string, expected: string | undefined, record: string, waiting: Waiting): Promise<boolean> {
@@ -105,19 +125,34 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     return await this.#write(name, known.revision, record, waiting);
   }
 
-  /** Has one request in flight, however many schedules there are. */
+  #readSoon(name: string, observed: Uint8Array | undefined): void {
+    // After a gap, the record is read whatever is observed.
+    const isForced = this.#outdated.has(name) && this.#outdated.get(name) === undefined;
+    if (!isForced) this.#outdated.set(name, observed);
+    if (!this.#isRefreshing) void this.#readOutdated();
+  }
+
   async #readOutdated(): Promise<void> {
     const { signal } = this.#closed;
     this.#isRefreshing = true;
     while (this.#outdated.size > 0 && !signal.aborted) {
       await sleepUnlessAborted(this.#clock, REFRESH_DELAY_MS, signal);
-      for (const name of [...this.#outdated]) {
-        this.#outdated.delete(name);
+      await forEachAtOnce([...this.#outdated.keys()], READS_AT_ONCE, async (name) => {
+        const [observed, known] = [textOf(this.#outdated.get(name)), this.#known.get(name)?.text];
+        if (!this.#outdated.delete(name) || (observed !== undefined && observed === known)) return;
         // A request is repeated until it is answered, or the pool closes.
-        await this.read(name, { signal }).catch(() => undefined);
-      }
+        const text = await this.read(name, { signal }).catch(() => known);
+        if (text !== known && !this.#watched.has(name)) this.#known.delete(name);
+      });
     }
     this.#isRefreshing = false;
+  }
+
+  #remember(name: string, value: KnownValue): void {
+    this.#known.set(name, value);
+    this.#watched.get(name)?.(value.text);
+    if (this.#known.size <= MAX_KNOWN) return;
+    this.#known.delete(this.#known.keys().find((each) => !this.#watched.has(each)) ?? '');
   }
 
   /** A key that is missing from the same bucket was deleted. The id is read now, since the rules notice a new one later. */
@@ -141,7 +176,7 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     const write = { key: this.#keyOf(name), expected, value: new TextEncoder().encode(text) };
     const reply = await this.#request((request) => this.#bucket?.write(request, write), waiting);
     if (reply.kind !== 'written') return false;
-    this.#known.set(name, { revision: reply.revision, text, bucketId: this.#bucketId });
+    this.#remember(name, { revision: reply.revision, text, bucketId: this.#bucketId });
     return true;
   }
 
@@ -174,4 +209,8 @@ export class BucketScheduleStore implements WatchedScheduleStore {
       send(request);
     });
   }
+}
+
+function textOf(value: Uint8Array | undefined): string | undefined {
+  return value && new TextDecoder().decode(value);
 }

@@ -37,7 +37,7 @@ export interface MemberListener {
   stepDownRequested(election: ElectionName): void;
   /** An operator wants this member to give up all leadership, or to take part again. */
   drainRequested(isDraining: boolean): void;
-  /** An operator or another member wants a manual run of a schedule. */
+  /** An operator or another member has a request to a schedule. */
   triggerRequested(request: PoolTrigger, respond: (response: PoolTriggerResponse) => void): void;
   triggerAnswered(response: PoolTriggerResponse): void;
   report(error: GraftError): void;
@@ -78,6 +78,8 @@ export interface PoolBackend<Event, Message> extends TriggerLink {
   readonly allTurnsMs?: number;
   /** Where schedules are recorded, if the backend has a place for that. */
   readonly scheduleStore?: WatchedScheduleStore;
+  /** A member of release 2.0 that is present, if the backend can tell. */
+  readonly olderMember?: string | undefined;
   /** Resolves once messages can be exchanged. {@link close} is called if it rejects. */
   open(owner: BackendOwner<Event>): Promise<void>;
   /** Sees each change of the shard groups first. Throws `INVALID_OPTION` for more shards than it supports. */
@@ -148,6 +150,10 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
 
   get scheduleStore(): WatchedScheduleStore | undefined {
     return this.#backend.scheduleStore;
+  }
+
+  get olderMember(): string | undefined {
+    return this.#backend.olderMember;
   }
 
   get triggerLink(): TriggerLink {

@@ -1,16 +1,24 @@
 import { GraftError } from '../../base/errors.js';
 import type { Clock } from '../../runtime/clock.js';
-import { onAbort, untilAborted } from '../../runtime/timeouts.js';
-import { readTriggerRequest } from '../../schedule/core/trigger.js';
+import { forEachAtOnce } from '../../runtime/concurrency.js';
+import { ChildSignal, untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import type { ScheduleStatus } from '../../schedule/core/schedule.js';
+import { parseScheduleStatus } from '../../schedule/core/schedule-json.js';
+import { byScheduleName } from '../../schedule/core/schedule-status.js';
+import { readTriggerRequest, type TriggerOutcome } from '../../schedule/core/trigger.js';
+import { listStored, withoutLeader } from '../../schedule/direct-access.js';
+import { electionsOf } from '../../schedule/group-list.js';
 import {
+  stillScheduled,
   TRIGGER_TIMEOUT_MS,
   type TriggerCall,
   toTriggerOutcome,
   triggerOnLeader,
   unconfirmedTrigger,
 } from '../../schedule/remote-trigger.js';
+import type { RemoveScheduleOptions, ScheduleAccess } from '../../schedule/schedule-controls.js';
 import type { Schedules } from '../../schedule/schedules.js';
-import type { ElectionName } from '../core/ids.js';
+import { isElectionName } from '../core/ids.js';
 import { TriggerSender } from '../trigger-sender.js';
 import type { PoolTrigger, PoolTriggerResponse } from '../wire/codec.js';
 import type { LeaderDirectory } from './leaders/leader-directory.js';
@@ -18,6 +26,7 @@ import type { AnyPoolMember } from './member.js';
 
 /** The limit for this member's pending calls, and for the requests that it is serving. */
 const MAX_PENDING = 1_000;
+const QUERIES_AT_ONCE = 32;
 
 export interface PoolTriggersDeps {
   readonly member: AnyPoolMember;
@@ -26,10 +35,11 @@ export interface PoolTriggersDeps {
   readonly clock: Clock;
 }
 
-/** Forwards this member's calls of `trigger()` to the leader, and serves those of other members and of operators. */
-export class PoolTriggers {
+/** Forwards this member's calls of `trigger()` and `schedules` to the leader, and serves those of other members and of operators. */
+export class PoolTriggers implements ScheduleAccess {
   readonly #deps: PoolTriggersDeps;
-  readonly #pending = new Map<string, { readonly sender: TriggerSender; readonly cancel: () => void }>();
+  readonly #pending = new Map<string, TriggerSender>();
+  readonly #closed = new AbortController();
   #calls = 0;
   #serving = 0;
 
@@ -37,59 +47,90 @@ export class PoolTriggers {
     this.#deps = deps;
   }
 
-  /** See `Pool.trigger`. */
-  async trigger(schedule: ElectionName, signal: AbortSignal | undefined): Promise<Date> {
-    const { member, clock } = this.#deps;
+  async send(
+    schedule: string,
+    command: TriggerCall['command'],
+    { store, signal }: RemoveScheduleOptions,
+  ): Promise<TriggerOutcome> {
+    const { member, schedules, clock } = this.#deps;
+    this.#closed.signal.throwIfAborted();
+    if (command === 'remove' && schedules.has(schedule)) throw stillScheduled(schedule);
     if (this.#pending.size >= MAX_PENDING) {
-      throw new GraftError('BUSY', `${MAX_PENDING} calls of trigger() are pending: wait for them to settle`);
+      throw new GraftError('BUSY', `${MAX_PENDING} requests to schedules are pending: wait for them to settle`);
     }
     this.#calls += 1;
     const id = `${member.session}-${this.#calls}`;
-    const abort = new AbortController();
-    const call = { schedule, id, clock, timeoutMs: TRIGGER_TIMEOUT_MS, signal: abort.signal };
+    const stop = new ChildSignal(signal, this.#closed.signal);
+    const call = { schedule, id, command, clock, timeoutMs: TRIGGER_TIMEOUT_MS, signal: stop.signal };
     const sender = new TriggerSender(member.triggerLink, call);
-    this.#pending.set(id, { sender, cancel: () => abort.abort(unconfirmedTrigger(schedule, 'the pool is closing')) });
-    const stopListening = onAbort(signal, () => abort.abort(signal?.reason));
+    this.#pending.set(id, sender);
     try {
-      return await this.#forward(call, sender);
+      return await this.#forward(call, sender, store);
+    } catch (error) {
+      const isCutOff = error === this.#closed.signal.reason && command !== 'status';
+      throw isCutOff ? unconfirmedTrigger(schedule, 'the pool is closing') : error;
     } finally {
-      stopListening();
+      stop.detach();
       this.#pending.delete(id);
     }
   }
 
+  /** Reads the bucket. Only schedules with a store of their own cost a request to their leader. */
+  async list({ signal }: Waiting): Promise<readonly ScheduleStatus[]> {
+    const { member, schedules, clock } = this.#deps;
+    const stop = new ChildSignal(signal, this.#closed.signal);
+    try {
+      stop.signal.throwIfAborted();
+      const stored = member.scheduleStore && (await listStored(member.scheduleStore, clock, stop.signal));
+      const listed = new Map([...schedules.list(), ...(stored ?? [])].map((status) => [status.name, status]));
+      await forEachAtOnce(schedules.namesWithOwnStore(), QUERIES_AT_ONCE, async (name) => {
+        const status = parseScheduleStatus((await this.send(name, 'status', { signal })).status);
+        if (status !== undefined) listed.set(name, status);
+      });
+      return [...listed.values()].sort(byScheduleName);
+    } finally {
+      stop.detach();
+    }
+  }
+
   receive(response: PoolTriggerResponse): void {
-    this.#pending.get(response.id)?.sender.receive(response);
+    this.#pending.get(response.id)?.receive(response);
   }
 
   /** Drops an invalid request, and one beyond the limit, which its sender repeats. Never rejects. */
   async serve(request: PoolTrigger, respond: (response: PoolTriggerResponse) => void): Promise<void> {
     if (readTriggerRequest(request) === undefined || this.#serving >= MAX_PENDING) return;
-    const { schedule, id, term, number, isProbe } = request;
+    const { schedule, id, term, command, number, isProbe } = request;
     this.#serving += 1;
-    const outcome = isProbe ? {} : await toTriggerOutcome(this.#deps.schedules.trigger(schedule, { id, term }));
+    const outcome = isProbe
+      ? { status: '{}' }
+      : await toTriggerOutcome(() => this.#deps.schedules.serve(schedule, { id, term, command }));
     this.#serving -= 1;
     respond({ id, number, ...outcome });
   }
 
-  close(): void {
-    for (const { cancel } of this.#pending.values()) cancel();
+  close(reason: GraftError): void {
+    this.#closed.abort(reason);
   }
 
-  #forward(call: TriggerCall & { readonly schedule: ElectionName }, sender: TriggerSender): Promise<Date> {
-    const { leaders, schedules } = this.#deps;
+  #forward(call: TriggerCall, sender: TriggerSender, store: RemoveScheduleOptions['store']): Promise<TriggerOutcome> {
+    const { member, leaders, schedules } = this.#deps;
     const { schedule, signal } = call;
     const findLeader = async () => {
-      const leader = await untilAborted(leaders.leaderOf(schedule, { fresh: true }), signal);
-      if (leader !== undefined) return leader;
+      for (const election of electionsOf(schedule).filter(isElectionName)) {
+        const leader = await untilAborted(leaders.leaderOf(election, { fresh: true }), signal);
+        if (leader !== undefined) return leader;
+      }
       const advice = 'check its name, and that a member which is not drained has called schedule()';
       throw new GraftError('NO_LEADER', `nobody leads schedule ${schedule}: ${advice}`);
     };
+    const access = { bucket: member.scheduleStore, store, names: () => schedules.names() };
     return triggerOnLeader(
       {
         findLeader,
         send: (leader, request) =>
-          leader.isSelf ? schedules.trigger(schedule, { ...request, signal }) : sender.send(leader, request),
+          leader.isSelf ? schedules.serve(schedule, { ...request, signal }) : sender.send(leader, request),
+        withoutLeader: (error) => withoutLeader(access, call, error),
       },
       call,
     );

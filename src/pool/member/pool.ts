@@ -11,8 +11,21 @@ import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.js'
 import type { Work } from '../../runtime/work/leader-task.js';
 import type { CronLike } from '../../schedule/cron.js';
 import { FailureHandover } from '../../schedule/failure-handover.js';
+import type {
+  GroupOfSchedules,
+  GroupSchedule,
+  ScheduleGroupJob,
+  ScheduleGroupOptions,
+} from '../../schedule/group-list.js';
+import type { TrackJob } from '../../schedule/job-attempt.js';
 import type { ScheduledJob, ScheduleOptions } from '../../schedule/options.js';
-import { Schedules } from '../../schedule/schedules.js';
+import {
+  type ScheduleControls,
+  scheduleControls,
+  type TriggerOptions,
+  triggerRun,
+} from '../../schedule/schedule-controls.js';
+import { type LeadShards, Schedules } from '../../schedule/schedules.js';
 import { VERSION } from '../../version.js';
 import { type ElectionName, type PoolName, parseElectionName } from '../core/ids.js';
 import { decodeMetadata } from '../core/profile.js';
@@ -53,6 +66,8 @@ export class Pool implements AsyncDisposable {
   readonly name: PoolName;
   /** This instance's name, for operators. */
   readonly member: NodeId;
+  /** Lists, pauses and removes the schedules of the pool, and returns their past runs. */
+  readonly schedules: ScheduleControls;
   readonly #member: AnyPoolMember;
   readonly #reporter: Reporter<PoolEvents>;
   readonly #works: WorkRegistry;
@@ -115,14 +130,16 @@ export class Pool implements AsyncDisposable {
       handOver: (election) => void this.stepDown(election),
       ended: (error) => this.#closeWithError(error),
       failed: (error) => this.#fail(error),
-      schedules: () => this.#schedules.status().schedules,
+      schedules: () => this.#schedules.published(),
     });
     this.#schedules = new Schedules({
+      instance: member.name,
       reporter: this.#reporter,
       drainTimeoutMs,
       timers: this.#member.timers,
       store: this.#member.scheduleStore,
-      trackerFor: (name) => this.#profile.running.trackerFor(parseElectionName(name, "the schedule's name")),
+      trackerFor: (name) => this.#trackerFor(name),
+      olderInstance: () => this.#member.olderMember,
       lead: (name, work, options) => this.lead(name, work, options),
       handoverFor: (name) =>
         new FailureHandover(async (hasRecovered) => {
@@ -159,6 +176,7 @@ export class Pool implements AsyncDisposable {
       schedules: this.#schedules,
       clock,
     });
+    this.schedules = scheduleControls(this.#triggers);
   }
 
   // ---------------------------------------------------------------- queries
@@ -314,36 +332,62 @@ export class Pool implements AsyncDisposable {
    * @returns a promise that settles as that of {@link Pool.lead} does. A job that throws does not reject it.
    * @throws GraftError `INVALID_OPTION`; `POOL_CLOSED`.
    */
+  schedule(name: string, pattern: string | CronLike, job: ScheduledJob, options?: ScheduleOptions): Promise<void>;
+  /**
+   * Runs `job` for each schedule of a group, such as one for each tenant. They are spread over the members as 32 shards.
+   * {@link Pool.setSchedules} changes the list. An invalid entry is reported, and does not affect the others.
+   */
+  schedule(group: GroupOfSchedules, job: ScheduleGroupJob, options?: ScheduleGroupOptions): Promise<void>;
   async schedule(
-    name: string,
-    pattern: string | CronLike,
-    job: ScheduledJob,
-    options: ScheduleOptions = {},
+    ...args:
+      | [string, string | CronLike, ScheduledJob, (ScheduleOptions | undefined)?]
+      | [GroupOfSchedules, ScheduleGroupJob, (ScheduleGroupOptions | undefined)?]
   ): Promise<void> {
     if (this.#closing !== undefined) {
       throw new GraftError('POOL_CLOSED', `schedule() was called on pool ${this.name}, which is closed or closing`);
     }
+    if (isGroupCall(args)) {
+      const [group, job, options = {}] = args;
+      const lead: LeadShards = (...given) => this.lead(...given);
+      return await this.#schedules.runGroup({
+        group,
+        job,
+        options,
+        lead,
+        trackerFor: (shard) => this.#trackerFor(shard),
+      });
+    }
+    const [name, pattern, job, options = {}] = args;
     await this.#schedules.run({ name, pattern, job, options });
   }
 
   /**
-   * Requests a run of a schedule now, on whichever member leads it. The run starts when the current one has ended. The
-   * request is retried for up to 30 s, also across a change of leader. With voters, a member that does not lead the
-   * schedule needs the NATS permission of `graft drain`. See docs/guide/schedules.md.
+   * Replaces this instance's list of a group of schedules. One that it no longer lists stops, and keeps its record. Does
+   * nothing once the pool is closing.
+   *
+   * @throws GraftError `INVALID_OPTION`, and keeps the old list.
+   */
+  setSchedules(name: string, schedules: readonly GroupSchedule[]): void {
+    if (this.#closing === undefined) this.#schedules.setList(name, schedules);
+  }
+
+  /**
+   * Requests a run of a schedule now, on whichever member leads it: that for `scheduledAt`, or else the last one if it has
+   * failed, or else an extra one. It starts when the current one has ended. The request is retried for up to 30 s, also
+   * across a change of leader. With voters, a member that does not lead the schedule needs the NATS permission of
+   * `graft drain`. See docs/guide/schedules.md.
    *
    * @returns the run's `scheduledAt`, once the request is durable. It does not wait for the run.
    * @throws GraftError `OUTCOME_UNKNOWN` or the reason of `signal`, after which the run may still start. Nothing was
    *   recorded after `NO_LEADER`, `NOT_LEADER`, `NO_ANSWER`, `DRIVER_FAILED`, `SCHEDULE_BLOCKED`, `BUSY`,
-   *   `INVALID_OPTION` or `POOL_CLOSED`.
+   *   `UPGRADE_NEEDED`, `INVALID_OPTION` or `POOL_CLOSED`.
    */
-  async trigger(name: string, options: Waiting = {}): Promise<Date> {
-    const schedule = parseElectionName(name, "the schedule's name");
-    const signal = checkWaiting('trigger', options);
-    signal?.throwIfAborted();
-    if (this.#closing !== undefined) {
-      throw new GraftError('POOL_CLOSED', `trigger() was called on pool ${this.name}, which is closed or closing`);
-    }
-    return await this.#triggers.trigger(schedule, signal);
+  trigger(name: string, options: TriggerOptions = {}): Promise<Date> {
+    return triggerRun(this.#triggers, name, options);
+  }
+
+  #trackerFor(election: string): TrackJob {
+    return this.#profile.running.trackerFor(parseElectionName(election, "the schedule's name"));
   }
 
   /**
@@ -443,13 +487,20 @@ export class Pool implements AsyncDisposable {
 
   async #close(failure: GraftError | undefined): Promise<void> {
     const reason = `pool ${this.name} is closing`;
-    this.#triggers.close();
-    this.#leaders.close(new GraftError('POOL_CLOSED', `pool ${this.name} is closed or closing`));
+    const closed = new GraftError('POOL_CLOSED', `pool ${this.name} is closed or closing`);
+    this.#triggers.close(closed);
+    this.#leaders.close(closed);
     const sharded = [...this.#calls.shardGroups()].map((group) => group.stop(reason, failure));
     await Promise.all([...sharded, ...[...this.#works.all.values()].map((work) => work.close(reason, failure))]);
     await this.#member.close();
     this.#profile.running.close();
   }
+}
+
+function isGroupCall(
+  args: readonly unknown[],
+): args is [GroupOfSchedules, ScheduleGroupJob, (ScheduleGroupOptions | undefined)?] {
+  return typeof args[0] === 'object' && args[0] !== null;
 }
 
 function createMember(settings: PoolSettings, profile: OwnProfile, listener: MemberListener): AnyPoolMember {

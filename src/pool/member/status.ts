@@ -1,6 +1,7 @@
 // What a member of a pool reports about itself: its status and its events.
 import type { GraftError, GraftErrorCode } from '../../base/errors.js';
 import type { Term } from '../../base/messages.js';
+import type { AttemptEvent } from '../../base/node-events.js';
 import type { OptionNames } from '../../base/options.js';
 import type { WorkState } from '../../base/states.js';
 import type { ScheduleStatus } from '../../schedule/core/schedule.js';
@@ -16,7 +17,7 @@ export interface MembershipStatus extends MemberStatus {
   readonly suspended?: readonly ElectionName[];
   /** How long a lease lasts from the sending of its heartbeat. It derives from the shortest `promiseMs`. */
   readonly leaseMs: number;
-  /** The pending calls of `schedule()`. Absent if there are none. */
+  /** The pending calls of `schedule()`. A group has a summary of this member's part, and names some that fail or are paused. */
   readonly schedules?: readonly ScheduleStatus[];
   /** The version of this library. */
   readonly version: string;
@@ -36,8 +37,10 @@ export interface PoolEvents {
   readonly elected: { readonly election: ElectionName; readonly term: Term };
   /** This member has stopped leading. `term` is the token that it led with. */
   readonly deposed: { readonly election: ElectionName; readonly term: Term; readonly reason: LossReason };
+  /** An attempt of a scheduled job has ended on this member. */
+  readonly run: AttemptEvent;
   /** An error that no call could throw. */
   readonly asyncError: GraftError;
 }
 
-export const POOL_EVENTS: OptionNames<PoolEvents> = { elected: true, deposed: true, asyncError: true };
+export const POOL_EVENTS: OptionNames<PoolEvents> = { elected: true, deposed: true, run: true, asyncError: true };

@@ -177,6 +177,7 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | Drain
       session,
       member,
       everyMs,
+      ...(isCount(fields['release']) && { release: fields['release'] }),
       groups: readValidItems(groups, readShardCount, MAX_GROUPS),
     } as const;
     return pausedGroups.length === 0 ? present : { ...present, pausedGroups };

@@ -784,9 +784,13 @@ export function checkLeaders(what: string, m: RawLeaders) {
   };
 }
 
-export interface Trigger { asker: number; schedule: string; id: string; term: number; number: number; isProbe: boolean }
+export interface Trigger {
+  asker: number; schedule: string; id: string; term: number; number: number; isProbe: boolean;
+  command?: string | undefined;
+}
 export interface RawTrigger {
   asker: WireInteger; schedule: string; id: string; term: WireInteger; number: number; isProbe: boolean;
+  command: string;
 }
 export function writeTrigger(w: WireWriter, m: Trigger): WireWriter {
   if (m.asker) w.tag(8).integer(m.asker);
@@ -795,10 +799,11 @@ export function writeTrigger(w: WireWriter, m: Trigger): WireWriter {
   if (m.term) w.tag(32).integer(m.term);
   if (m.number) w.tag(40).uint32(m.number);
   if (m.isProbe) w.tag(48).bool(m.isProbe);
+  if (m.command) w.tag(58).string(m.command);
   return w;
 }
 export function readTrigger(r: WireReader, m?: RawTrigger): RawTrigger {
-  m ??= { asker: 0, schedule: '', id: '', term: 0, number: 0, isProbe: false };
+  m ??= { asker: 0, schedule: '', id: '', term: 0, number: 0, isProbe: false, command: '' };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.asker = r.integer();
@@ -807,6 +812,7 @@ export function readTrigger(r: WireReader, m?: RawTrigger): RawTrigger {
     else if (tag === 32) m.term = r.integer();
     else if (tag === 40) m.number = r.uint32();
     else if (tag === 48) m.isProbe = r.bool();
+    else if (tag === 58) m.command = r.text();
     else r.skipField(tag);
   }
   return m;
@@ -815,15 +821,16 @@ export function checkTrigger(what: string, m: RawTrigger) {
   return {
     asker: readPositive(what, 'Asker', m.asker), schedule: m.schedule, id: m.id,
     term: readInteger(what, 'Term', m.term), number: m.number, isProbe: m.isProbe,
+    ...(m.command ? { command: m.command } : undefined),
   };
 }
 
 export interface TriggerResponse {
   id: string; number: number; scheduledAtMs?: number | undefined; code?: string | undefined;
-  message?: string | undefined;
+  message?: string | undefined; status?: string | undefined;
 }
 export interface RawTriggerResponse {
-  id: string; number: number; scheduledAtMs: WireInteger; code: string; message: string;
+  id: string; number: number; scheduledAtMs: WireInteger; code: string; message: string; status: string;
 }
 export function writeTriggerResponse(w: WireWriter, m: TriggerResponse): WireWriter {
   if (m.id) w.tag(10).string(m.id);
@@ -831,10 +838,11 @@ export function writeTriggerResponse(w: WireWriter, m: TriggerResponse): WireWri
   if (m.scheduledAtMs) w.tag(24).integer(m.scheduledAtMs);
   if (m.code) w.tag(34).string(m.code);
   if (m.message) w.tag(42).string(m.message);
+  if (m.status) w.tag(50).string(m.status);
   return w;
 }
 export function readTriggerResponse(r: WireReader, m?: RawTriggerResponse): RawTriggerResponse {
-  m ??= { id: '', number: 0, scheduledAtMs: 0, code: '', message: '' };
+  m ??= { id: '', number: 0, scheduledAtMs: 0, code: '', message: '', status: '' };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 10) m.id = r.text();
@@ -842,6 +850,7 @@ export function readTriggerResponse(r: WireReader, m?: RawTriggerResponse): RawT
     else if (tag === 24) m.scheduledAtMs = r.integer();
     else if (tag === 34) m.code = r.text();
     else if (tag === 42) m.message = r.text();
+    else if (tag === 50) m.status = r.text();
     else r.skipField(tag);
   }
   return m;
@@ -851,6 +860,7 @@ export function checkTriggerResponse(what: string, m: RawTriggerResponse) {
     id: m.id, number: m.number,
     ...(m.scheduledAtMs ? { scheduledAtMs: readInteger(what, 'ScheduledAtMs', m.scheduledAtMs) } : undefined),
     ...(m.code ? { code: m.code } : undefined), ...(m.message ? { message: m.message } : undefined),
+    ...(m.status ? { status: m.status } : undefined),
   };
 }
 

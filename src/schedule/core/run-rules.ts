@@ -1,17 +1,17 @@
 // What becomes of a run once it has started: its outcome, its retries, and its repetition after an interruption. These are
 // pure functions of the record and the date. schedule-rules.ts decides which run starts.
+import { withEnd, withHistory } from './run-history.js';
 import {
   MAX_SKEW_MS,
+  type RunOutcome,
   type RunStatus,
   revised,
+  type ScheduleLeader,
   type SchedulePolicy,
   type ScheduleRecord,
   type ScheduleStep,
   unlessFuture,
 } from './schedule.js';
-
-export type RunOutcome =
-  { readonly state: 'finished' | 'interrupted' } | { readonly state: 'failed'; readonly error: string };
 
 /** The backoff of retries stops doubling here. */
 const MAX_RETRY_DELAY_MS = 3_600_000;
@@ -24,23 +24,31 @@ const MIN_UPDATE_INTERVAL_MS = 500;
 /** Repeats, retries or abandons the last run. Later runs wait for it, so that they stay in order. */
 export function continueLastRun(
   record: ScheduleRecord,
-  policy: SchedulePolicy,
+  leader: ScheduleLeader,
   wallMs: number,
 ): ScheduleStep | undefined {
-  const { last, retryAtMs, resumeAtMs, failures = 0 } = record;
+  const { last, retryAtMs, resumeAtMs, failures = 0, earlierAttempts = 0 } = record;
+  const { policy } = leader;
   // The backoff also holds after a run is abandoned, or a backlog of runs would crash one instance each.
   const crashBackoff = waitUntil(resumeAtMs, CRASH_BACKOFF.maxMs, wallMs);
-  if (last === undefined || (last.state !== 'interrupted' && retryAtMs === undefined)) return crashBackoff;
-  const isTooLate = waitedMs(record, wallMs) >= policy.repeatWithinMs;
-  if (isTooLate || (retryAtMs === undefined && last.attempt - failures >= policy.maxAttempts)) {
+  if (last === undefined || !awaitsAttempt(record)) return crashBackoff;
+  const isExcluded = !last.isManual && last.atMs < (policy.sinceMs ?? last.atMs);
+  const isTooLate = isExcluded || waitedMs(record, wallMs) >= policy.repeatWithinMs;
+  if (isTooLate || (retryAtMs === undefined && last.attempt - earlierAttempts - failures >= policy.maxAttempts)) {
     const run: RunStatus = { ...last, state: 'abandoned' };
     const ended = revised(record, { last: run, retryAtMs: undefined, lastSkipMs: wallMs });
     return { kind: 'write', record: ended, abandoned: { run, isTooLate } };
   }
+  if (record.pausedMs !== undefined) return { kind: 'wait', untilMs: Number.POSITIVE_INFINITY };
   const wait = crashBackoff ?? waitUntil(retryAtMs, retryBackoffMs(policy, failures), wallMs);
   if (wait !== undefined) return wait;
   const run: RunStatus = { ...last, attempt: last.attempt + 1, state: 'running' };
-  return { kind: 'write', record: withStart(record, run, policy, wallMs), run };
+  return { kind: 'write', record: withStart(record, run, leader, wallMs), run };
+}
+
+/** Whether the last run is yet to be repeated or retried. */
+export function awaitsAttempt({ last, retryAtMs }: ScheduleRecord): boolean {
+  return last?.state === 'interrupted' || retryAtMs !== undefined;
 }
 
 /** For how long the last run has been waiting for its next attempt. A backoff does not count. */
@@ -62,11 +70,14 @@ function retryBackoffMs({ retryDelayMs }: SchedulePolicy, failures: number): num
 export function withStart(
   record: ScheduleRecord,
   run: RunStatus,
-  policy: SchedulePolicy,
+  { policy, instance }: ScheduleLeader,
   wallMs: number,
 ): ScheduleRecord {
-  const failures = run.attempt > 1 ? record.failures : undefined;
-  const started = { ...record, last: run, failures, retryAtMs: undefined, resumeAtMs: undefined, activeMs: undefined };
+  const started = {
+    ...withHistory(record, run, { startMs: wallMs, durationMs: undefined, instance }),
+    ...(run.attempt === 1 && { failures: undefined, earlierAttempts: undefined }),
+    ...{ retryAtMs: undefined, resumeAtMs: undefined, activeMs: undefined },
+  };
   return withActivity(started, policy, wallMs) ?? revised(started, {});
 }
 
@@ -110,9 +121,9 @@ export function awaitsOutcome(record: ScheduleRecord, start: ScheduleRecord, out
 }
 
 /** Whether an earlier leader may still report that it has finished the last run. */
-export function mayFinishElsewhere({ last, retryAtMs, failures = 0 }: ScheduleRecord): boolean {
+export function mayFinishElsewhere({ last, retryAtMs, failures = 0, earlierAttempts = 0 }: ScheduleRecord): boolean {
   if (last?.state !== 'failed') return last?.state === 'interrupted' || last?.state === 'abandoned';
-  return last.attempt > failures + (retryAtMs === undefined ? 1 : 0);
+  return last.attempt > earlierAttempts + failures + (retryAtMs === undefined ? 1 : 0);
 }
 
 /** The record after an attempt of its last run has ended at `wallMs`. An interruption is one without a planned handover. */
@@ -122,8 +133,7 @@ export function withOutcome(
   policy: SchedulePolicy,
   wallMs: number,
 ): ScheduleRecord {
-  const last = record.last && { ...record.last, state: outcome.state };
-  const stopped = revised(record, { last, lastSkipMs: unlessFuture(record.lastSkipMs, wallMs) });
+  const stopped = revised(withEnd(record, outcome, wallMs), { lastSkipMs: unlessFuture(record.lastSkipMs, wallMs) });
   if (outcome.state === 'interrupted') return withCrash(stopped, policy, wallMs);
   const ended = { ...stopped, crashes: undefined, resumeAtMs: undefined, retryAtMs: undefined, activeMs: undefined };
   if (outcome.state !== 'failed') return { ...ended, error: undefined, failures: undefined, lastSuccessMs: wallMs };

@@ -5,7 +5,14 @@ import type { ScheduleStatus } from './schedule.js';
 export function scheduleFinding(
   schedule: ScheduleStatus,
 ): Finding<'scheduleBlocked' | 'scheduleOverdue' | 'scheduleFailed'> | undefined {
-  const { name, last, problem, error, retryAtMs, overdueMs } = schedule;
+  const { name, last, problem, error, retryAtMs, overdueMs, counts } = schedule;
+  if (counts?.failing) {
+    return degraded(
+      'scheduleFailed',
+      name,
+      `schedules of group ${name} are failing: graft schedules list shows them all`,
+    );
+  }
   const lastError = error === undefined ? '' : `. Its last error: ${error}`;
   if (problem !== undefined) return degraded('scheduleBlocked', name, problem + lastError);
   if (overdueMs !== undefined) {

@@ -1,9 +1,11 @@
 // The status of schedules as it travels to operators. It is the same JSON for clusters and for both kinds of pool.
 
-import { isCount, type JsonObject, readValidItems, tryParseJson } from '../../base/json.js';
+import { fieldsOf, isCount, type JsonObject, readValidItems, tryParseJson } from '../../base/json.js';
 import { isClusterName } from '../../base/names.js';
 import { shortLine } from '../../base/printable.js';
-import { isTime, readRunStatus, type ScheduleStatus } from './schedule.js';
+import { readPastRuns, readRunStatus } from './record-json.js';
+import { isTime, type ScheduleCounts, type ScheduleStatus } from './schedule.js';
+import type { ShardStatus } from './schedule-status.js';
 
 /** The most entries that are read from one message. */
 const MAX_LISTED = 2_000;
@@ -13,6 +15,10 @@ const SHORT_TEXT_LENGTH = 60;
 /** Room for the names of the fields of {@link ListedSchedules}, and for the count. */
 const ENVELOPE_BYTES = 48;
 const MAX_FRAGMENTED_SCHEDULES_BYTES = 131_072;
+/** A dashboard asks for the status every second. */
+const MAX_HISTORIES_BYTES = 32_768;
+/** How many schedules the status of a shard names, so that it fits into a heartbeat. */
+export const MAX_NAMED = 3;
 
 export interface ListedSchedules<Status extends ScheduleStatus = ScheduleStatus> {
   readonly schedules?: readonly Status[];
@@ -21,15 +27,16 @@ export interface ListedSchedules<Status extends ScheduleStatus = ScheduleStatus>
 }
 
 /** 0 if the schedule needs attention, 1 if it is healthy, 2 if its state is unknown, as it is on a follower. */
-export function scheduleRank({ problem, error, overdueMs, last, nextMs }: ScheduleStatus): number {
-  if ((problem ?? error ?? overdueMs) !== undefined) return 0;
+export function scheduleRank(status: ScheduleStatus): number {
+  const { problem, error, overdueMs, last, nextMs, pausedMs, counts } = status;
+  if ((problem ?? error ?? overdueMs) !== undefined || counts?.failing) return 0;
   if (last?.state === 'failed' || last?.state === 'abandoned') return 0;
-  return (last ?? nextMs) === undefined ? 2 : 1;
+  return (last ?? nextMs ?? pausedMs ?? counts) === undefined ? 2 : 1;
 }
 
 /** What an instance knows about a schedule that it does not lead. */
-export function withoutRuns({ name, pattern, timezone }: ScheduleStatus): ScheduleStatus {
-  return { name, pattern, timezone };
+export function withoutRuns({ name, pattern, timezone, group }: ScheduleStatus): ScheduleStatus {
+  return { name, pattern, timezone, group };
 }
 
 /** Returns fields that add at most `maxBytes` to a message. The unhealthy schedules come first. */
@@ -54,7 +61,7 @@ export function fitPoolSchedules(all: readonly ScheduleStatus[], room: number): 
   return room < 0 || hidesFailure ? fitSchedules(all, MAX_FRAGMENTED_SCHEDULES_BYTES) : fitted;
 }
 
-/** Returns the longest prefix of `all` that fits. */
+/** Returns the longest prefix of `all` that fits. Histories get the room that is left. */
 export function firstSchedules<Status extends ScheduleStatus>(all: readonly Status[], maxBytes: number): Status[] {
   const listed: Status[] = [];
   let room = maxBytes - ENVELOPE_BYTES;
@@ -69,7 +76,13 @@ export function firstSchedules<Status extends ScheduleStatus>(all: readonly Stat
     room -= bytes;
     listed.push(entry);
   }
-  return listed;
+  room = Math.min(room, MAX_HISTORIES_BYTES);
+  return listed.map((entry, at) => {
+    const runs = room > 0 ? all[at]?.runs : undefined;
+    if (runs === undefined) return entry;
+    room -= jsonBytes({ runs });
+    return room >= 0 ? { ...entry, runs } : entry;
+  });
 }
 
 export function jsonBytes(value: object): number {
@@ -103,15 +116,20 @@ function readRelayed(fields: JsonObject): RelayedSchedule | undefined {
   return status && { ...status, term: readCount(fields['term']), frame: readCount(fields['frame']) };
 }
 
-/** Also redacts the credentials that the error of a store may contain. */
-function shortened<Status extends ScheduleStatus>(status: Status, maxLength: number): Status {
-  const { problem, error } = status;
-  if ((problem ?? error) === undefined) return status;
-  return { ...status, problem: readText(problem, maxLength), error: readText(error, maxLength) };
+/** Returns `undefined` unless `json` is a status. */
+export function parseScheduleStatus(json = ''): ScheduleStatus | undefined {
+  return readStatus(fieldsOf(tryParseJson(json)));
 }
 
-function readStatus(fields: JsonObject): ScheduleStatus | undefined {
-  const { name } = fields;
+/** Leaves out the history. It also redacts the credentials that the error of a store may contain. */
+function shortened<Status extends ShardStatus>(status: Status, maxLength: number): Status {
+  const [problem, error] = [readText(status.problem, maxLength), readText(status.error, maxLength)];
+  const named = status.named?.map((each) => shortened(each, maxLength));
+  return { ...status, problem, error, named, runs: undefined };
+}
+
+function readStatus(fields: JsonObject): ShardStatus | undefined {
+  const { name, group, counts, named } = fields;
   const [pattern, timezone] = [readText(fields['pattern'], MAX_TEXT_LENGTH), readText(fields['timezone'])];
   if (!isClusterName(name) || pattern === undefined || timezone === undefined) return undefined;
   const time = (field: keyof ScheduleStatus) => (isTime(fields[field]) ? fields[field] : undefined);
@@ -127,7 +145,24 @@ function readStatus(fields: JsonObject): ScheduleStatus | undefined {
     error: readText(fields['error']),
     retryAtMs: time('retryAtMs'),
     overdueMs: time('overdueMs'),
-  } satisfies Record<keyof ScheduleStatus, unknown>;
+    pausedMs: time('pausedMs'),
+    runs: readPastRuns(fields['runs']),
+    group: isClusterName(group) ? group : undefined,
+    counts: counts === undefined ? undefined : readCounts(fieldsOf(counts)),
+    named: Array.isArray(named)
+      ? readValidItems(named, (each) => readStatus({ ...each, named: 0 }), MAX_NAMED)
+      : undefined,
+  } satisfies Record<keyof ShardStatus, unknown>;
+}
+
+function readCounts(fields: JsonObject): ScheduleCounts {
+  const count = (field: keyof ScheduleCounts): number => readCount(fields[field]);
+  return {
+    schedules: count('schedules'),
+    failing: count('failing'),
+    paused: count('paused'),
+    waiting: count('waiting'),
+  };
 }
 
 function readText(value: unknown, maxLength?: number): string | undefined {

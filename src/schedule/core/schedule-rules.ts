@@ -4,32 +4,25 @@
 // follow. A finished run is never repeated, because `afterMs` has passed it and no gap contains it. No run is missed
 // unnoticed, because `afterMs` advances only by starting a run or by a step that names what it skips. Neither depends on
 // clocks agreeing.
-import type { Term } from '../../base/messages.js';
+import { withoutPauses, withPausesPassed } from './pauses.js';
+import { runsOf } from './run-history.js';
 import { continueLastRun, withOutcome, withStart } from './run-rules.js';
 import {
+  isRemoved,
   MAX_SKEW_MS,
   type RunStatus,
   revised,
   type ScheduleGap,
-  type SchedulePolicy,
+  type ScheduleLeader,
   type ScheduleRecord,
   type ScheduleStep,
   type SkippedRuns,
   type Timetable,
-  unlessFuture,
 } from './schedule.js';
 
-export interface ScheduleLeader {
-  readonly token: Term;
-  readonly timetable: Timetable;
-  readonly policy: SchedulePolicy;
-}
-
-const OVERDUE_MS = 60_000;
 /** Shorter skips are routine with `missed: 'latest'`, and would push the gap of a wrong date out of the record. */
 const MIN_GAP_MS = 3_600_000;
 const MAX_GAPS = 4;
-const MAX_RUN_REQUESTS = 8;
 
 /**
  * Decides what the leader does next. It has no job running, so a run that the record shows as running was interrupted.
@@ -37,9 +30,10 @@ const MAX_RUN_REQUESTS = 8;
  */
 export function nextScheduleStep(
   record: ScheduleRecord | undefined,
-  leader: ScheduleLeader,
+  given: ScheduleLeader,
   wallMs: number,
 ): ScheduleStep {
+  const leader = { ...given, timetable: withoutPauses(given, record) };
   const { token, timetable } = leader;
   const { pattern, timezone } = timetable;
   if (record === undefined) {
@@ -47,27 +41,40 @@ export function nextScheduleStep(
     return { kind: 'write', record: { version: 1, token, pattern, timezone, ...times, last: undefined } };
   }
   if (record.token > token) return { kind: 'fenced', token: record.token };
-  const { last, requestedMs } = record;
+  const { last, requestedMs, queue = [] } = record;
   const cursorMs = cursorOf(record, wallMs);
   // A new leader writes its token at once, which makes every delayed write of its predecessor fail.
   if (record.token < token || !hasPatternOf(record, timetable) || last?.state === 'running') {
     return adoptRecord(record, leader, wallMs);
   }
-  const unfinished = continueLastRun(record, leader.policy, wallMs);
+  // An operator who has repaired the mail server wants one report now, and no retry after it.
+  if (last !== undefined && last.state !== 'finished' && queue.includes(last.atMs)) {
+    return startRequested(record, leader, last.atMs, wallMs);
+  }
+  const unfinished = continueLastRun(record, leader, wallMs);
   if (unfinished !== undefined) return unfinished;
   const nextMs = timetable.next(cursorMs);
-  const isDue = nextMs !== undefined && nextMs <= wallMs;
+  const isPaused = record.pausedMs !== undefined;
+  const isDue = !isPaused && nextMs !== undefined && nextMs <= wallMs;
+  const manualMs = queue[0] ?? requestedMs;
   // Manual and scheduled runs alternate, so that neither a catch-up nor a stream of requests starves the other.
-  if (requestedMs !== undefined && !(isDue && last?.isManual)) {
-    const run: RunStatus = { atMs: requestedMs, attempt: 1, state: 'running', isManual: true };
-    return { kind: 'write', record: withStart({ ...record, requestedMs: undefined }, run, leader.policy, wallMs), run };
-  }
+  if (manualMs !== undefined && !(isDue && last?.isManual)) return startRequested(record, leader, manualMs, wallMs);
+  if (isPaused) return { kind: 'wait', untilMs: Number.POSITIVE_INFINITY };
   if (cursorMs > wallMs + MAX_SKEW_MS) return { kind: 'ahead', afterMs: cursorMs };
   if (isDue) return startDue(record, leader, nextMs, wallMs);
-  // The status shows `nextMs`, which changes when the date enters or leaves a gap.
-  const isInGap = (ms: number | undefined): boolean => ms !== undefined && ms <= record.afterMs;
-  if (isInGap(nextMs) !== isInGap(record.nextMs)) return { kind: 'write', record: revised(record, { nextMs }) };
+  // The status shows `nextMs`, which changes after a pause, and when the date enters or leaves a gap.
+  if (nextMs !== record.nextMs) return { kind: 'write', record: withPausesPassed(revised(record, { nextMs })) };
   return { kind: 'wait', untilMs: nextMs ?? Number.POSITIVE_INFINITY };
+}
+
+/** A time that has run before gets its next attempt, and all its retries again. */
+function startRequested(record: ScheduleRecord, leader: ScheduleLeader, atMs: number, wallMs: number): ScheduleStep {
+  const earlierAttempts = runsOf(record).find((each) => each.atMs === atMs)?.attempt;
+  const run: RunStatus = { atMs, attempt: (earlierAttempts ?? 0) + 1, state: 'running', isManual: true };
+  const queue = record.queue?.filter((each) => each !== atMs);
+  const requestedMs = record.requestedMs === atMs ? undefined : record.requestedMs;
+  const taken = { ...record, queue, requestedMs, earlierAttempts, failures: undefined };
+  return { kind: 'write', record: withStart(taken, run, leader, wallMs), run };
 }
 
 function hasPatternOf(record: ScheduleRecord, { pattern, timezone }: Timetable): boolean {
@@ -117,7 +124,7 @@ function startDue(record: ScheduleRecord, leader: ScheduleLeader, firstMs: numbe
   const skipped: SkippedRuns | undefined =
     atMs > firstMs ? { firstMs, beforeMs: atMs, reason: isTooLate ? 'tooLate' : 'superseded' } : undefined;
   const moved = withCursor(record, timetable, { toMs: atMs, wallMs, skipped });
-  return { kind: 'write', record: withStart({ ...moved, lastSkipMs }, run, policy, wallMs), run, skipped };
+  return { kind: 'write', record: withStart({ ...moved, lastSkipMs }, run, leader, wallMs), run, skipped };
 }
 
 /** Bisects, since listing a week of runs of every second would block the event loop for minutes. */
@@ -170,12 +177,12 @@ function withCursor(
   if (skipped !== undefined && skipped.beforeMs - skipped.firstMs >= MIN_GAP_MS) {
     gaps.push([cursorOf(record, wallMs), toMs]);
   }
-  return {
+  return withPausesPassed({
     ...record,
     afterMs: Math.max(record.afterMs, toMs),
     nextMs: timetable.next(toMs),
     gaps: gaps.length === 0 ? undefined : gaps.slice(-MAX_GAPS),
-  };
+  });
 }
 
 // ---------------------------------------------------------------- lost writes
@@ -187,40 +194,7 @@ function withCursor(
  * is after the `afterMs` of the deleted one, unless that one was ahead of the clock.
  */
 export function isRolledBack(stored: ScheduleRecord, newest: ScheduleRecord, wallMs: number): boolean {
-  const isEarlier = stored.version < newest.version && stored.token <= newest.token && stored.afterMs <= newest.afterMs;
+  const hasEarlierToken = stored.token <= newest.token || isRemoved(newest);
+  const isEarlier = stored.version < newest.version && hasEarlierToken && stored.afterMs <= newest.afterMs;
   return isEarlier && newest.afterMs <= wallMs + MAX_SKEW_MS;
-}
-
-// ---------------------------------------------------------------- requests
-
-/**
- * Merges requests into one manual run. If a failed run is waiting for its retry, that retry is brought forward instead:
- * an operator who has repaired the mail server wants one report, not two.
- * @returns the record to write, also for known `ids`, since only a write proves that a read was current.
- */
-export function withRequests(
-  record: ScheduleRecord,
-  ids: readonly string[],
-  timetable: Timetable,
-  wallMs: number,
-): ScheduleRecord {
-  const added = ids.filter((id) => !record.requests?.some(([each]) => each === id));
-  if (added.length === 0) return revised(record, {});
-  const retried = record.retryAtMs === undefined ? undefined : record.last;
-  const atMs = retried?.atMs ?? record.requestedMs ?? unusedTime(record, timetable, wallMs);
-  const requests = [...(record.requests ?? []), ...added.map((id) => [id, atMs] as const)].slice(-MAX_RUN_REQUESTS);
-  const change = retried === undefined ? { requestedMs: atMs } : { retryAtMs: wallMs };
-  return revised(record, { ...change, requests });
-}
-
-/** Jobs use `scheduledAt` as an idempotency key, so a manual run must not share it with another run. */
-function unusedTime({ last }: ScheduleRecord, timetable: Timetable, wallMs: number): number {
-  const atMs = Math.max(wallMs, (unlessFuture(last?.atMs, wallMs) ?? 0) + 1);
-  return timetable.next(atMs - 1) === atMs ? atMs + 1 : atMs;
-}
-
-/** For how long a scheduled run or a retry has been due without starting, if that is long enough to be a problem. */
-export function overdueMsOf({ nextMs, retryAtMs }: ScheduleRecord, wallMs: number): number | undefined {
-  const lateMs = wallMs - Math.min(nextMs ?? wallMs, retryAtMs ?? wallMs);
-  return lateMs >= OVERDUE_MS ? lateMs : undefined;
 }

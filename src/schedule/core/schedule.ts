@@ -1,10 +1,8 @@
 // The status and the stored record of a schedule. schedule-rules.ts and run-rules.ts decide how the record changes.
 
-import { fieldsOf, isCount, tryParseJson } from '../../base/json.js';
 import type { Term } from '../../base/messages.js';
-import { shortLine } from '../../base/printable.js';
 
-const RUN_STATES = ['running', 'finished', 'failed', 'interrupted', 'abandoned'] as const;
+export const RUN_STATES = ['running', 'finished', 'failed', 'interrupted', 'abandoned'] as const;
 
 /**
  * `failed`: the job threw or timed out. `interrupted`: its leader stopped or was lost before the end was recorded. `abandoned`: it
@@ -19,8 +17,33 @@ export interface RunStatus {
   /** Counts from 1. */
   readonly attempt: number;
   readonly state: RunState;
-  /** Set if it was started by `trigger()`. `atMs` is then the time of the request. */
+  /** Set if it was started by `trigger()`. */
   readonly isManual?: boolean | undefined;
+}
+
+/** How an attempt has ended. */
+export type RunOutcome =
+  { readonly state: 'finished' | 'interrupted' } | { readonly state: 'failed'; readonly error: string };
+
+/** A run in the history of a schedule, with the details of its latest attempt where they are known. */
+export interface PastRun extends RunStatus {
+  /** In milliseconds since 1970. */
+  readonly startMs?: number | undefined;
+  readonly durationMs?: number | undefined;
+  /** The member or node that has started the attempt. */
+  readonly instance?: string | undefined;
+  /** Why its last failed attempt has failed, in at most 80 characters. A success clears it. */
+  readonly error?: string | undefined;
+}
+
+/** How many schedules of a group are in which state. */
+export interface ScheduleCounts {
+  readonly schedules: number;
+  /** Those that have failed, or are overdue, blocked or invalid. */
+  readonly failing: number;
+  readonly paused: number;
+  /** Those that are due, and wait because of `concurrency`. */
+  readonly waiting: number;
 }
 
 /**
@@ -49,6 +72,14 @@ export interface ScheduleStatus {
   readonly retryAtMs?: number | undefined;
   /** For how long a run has been due without starting. Absent while that is less than a minute. */
   readonly overdueMs?: number | undefined;
+  /** When it was paused, in milliseconds since 1970. It has no `nextMs` meanwhile. */
+  readonly pausedMs?: number | undefined;
+  /** The history, the latest attempt first. A status from another process has it only if there was room. */
+  readonly runs?: readonly PastRun[] | undefined;
+  /** The name of its group of schedules. */
+  readonly group?: string | undefined;
+  /** Set on the entry that summarizes a group. That entry has the group's name, and no pattern. */
+  readonly counts?: ScheduleCounts | undefined;
 }
 
 /** The stored state of a schedule. */
@@ -70,7 +101,9 @@ export interface ScheduleRecord {
   readonly retryAtMs?: number | undefined;
   /** The `scheduledAt` of a manual run that has not started yet. */
   readonly requestedMs?: number | undefined;
-  /** The latest requests for a manual run, so that one which is sent again starts nothing. */
+  /** The times for which the job was asked to run, and has not started yet. */
+  readonly queue?: readonly number[] | undefined;
+  /** The latest requests of operators, so that one which is sent again changes nothing. */
   readonly requests?: readonly (readonly [id: string, atMs: number])[] | undefined;
   readonly gaps?: readonly ScheduleGap[] | undefined;
   readonly error?: string | undefined;
@@ -82,7 +115,17 @@ export interface ScheduleRecord {
   readonly resumeAtMs?: number | undefined;
   /** Until when `last` is known to be running or backing off, if that is long after its scheduled time. */
   readonly activeMs?: number | undefined;
+  /** How many attempts `last` had before it was run again on request. They count toward no limit. */
+  readonly earlierAttempts?: number | undefined;
+  readonly pausedMs?: number | undefined;
+  /** The pauses that have ended, and that `afterMs` has not passed because earlier runs are still due. */
+  readonly pauses?: readonly SchedulePause[] | undefined;
+  /** See run-history.ts. */
+  readonly runs?: readonly PastRun[] | undefined;
 }
+
+/** The scheduled times after `fromMs`, up to and including `toMs`, are skipped. */
+export type SchedulePause = readonly [fromMs: number, toMs: number];
 
 /** No scheduled run strictly between these two times has ever been started. Gaps are disjoint, and end by `afterMs`. */
 export type ScheduleGap = readonly [afterMs: number, beforeMs: number];
@@ -110,6 +153,16 @@ export interface SchedulePolicy {
   readonly retryDelayMs: number;
   /** For each attempt. */
   readonly timeoutMs: number | undefined;
+  /** No run before this time starts, except on request. */
+  readonly sinceMs?: number | undefined;
+}
+
+export interface ScheduleLeader {
+  readonly token: Term;
+  /** Its name, for the history. */
+  readonly instance?: string | undefined;
+  readonly timetable: Timetable;
+  readonly policy: SchedulePolicy;
 }
 
 /** The runs from `firstMs` up to, but not including, `beforeMs`. */
@@ -156,53 +209,9 @@ export function revised(record: ScheduleRecord, changes: Partial<ScheduleRecord>
   return { ...record, ...changes, version: record.version + 1 };
 }
 
-export function encodeScheduleRecord(record: ScheduleRecord): string {
-  const { last, retryAtMs } = record;
-  // A run that waits for its retry is stored as interrupted. Peers read `retryAtMs` only in that state.
-  return JSON.stringify(retryAtMs === undefined ? record : { ...record, last: { ...last, state: 'interrupted' } });
-}
-
-/** Returns `undefined` unless `text` is the JSON of a record. A stored record may be padded with blanks on either side. */
-export function parseScheduleRecord(text: string): ScheduleRecord | undefined {
-  const fields = fieldsOf(tryParseJson(text));
-  const { version, token, pattern, timezone, afterMs, nextMs } = fields;
-  const last = readRunStatus(fields['last']);
-  if (!isCount(version) || !isCount(token) || !isTime(afterMs)) return undefined;
-  if (typeof pattern !== 'string' || typeof timezone !== 'string') return undefined;
-  if ((nextMs !== undefined && !isTime(nextMs)) || (fields['last'] !== undefined && last === undefined))
-    return undefined;
-  const time = (name: string): number | undefined => (isTime(fields[name]) ? fields[name] : undefined);
-  const retryAtMs = last?.state === 'interrupted' ? time('retryAtMs') : undefined;
-  const hasFailed = last?.state === 'failed' || retryAtMs !== undefined;
-  const error = fields['error'] ?? (hasFailed ? 'its error was not recorded' : undefined);
-  return {
-    ...{ version, token, pattern, timezone, afterMs, nextMs, retryAtMs },
-    last: last && hasFailed ? { ...last, state: 'failed' } : last,
-    failures: isCount(fields['failures']) ? fields['failures'] : undefined,
-    requestedMs: time('requestedMs'),
-    requests: readPairs(fields['requests'], (id) => typeof id === 'string'),
-    gaps: readPairs(fields['gaps'], isTime),
-    error: typeof error === 'string' ? shortLine(error) : undefined,
-    lastSuccessMs: time('lastSuccessMs'),
-    lastSkipMs: time('lastSkipMs'),
-    crashes: isCount(fields['crashes']) ? fields['crashes'] : undefined,
-    resumeAtMs: time('resumeAtMs'),
-    activeMs: time('activeMs'),
-  };
-}
-
-function readPairs<First>(list: unknown, isFirst: (value: unknown) => value is First): [First, number][] | undefined {
-  if (!Array.isArray(list)) return undefined;
-  return list.filter((pair) => Array.isArray(pair) && isFirst(pair[0]) && isTime(pair[1]));
-}
-
-/** Returns `undefined` unless `value` is a {@link RunStatus}. */
-export function readRunStatus(value: unknown): RunStatus | undefined {
-  const fields = fieldsOf(value);
-  const { atMs, attempt } = fields;
-  const state = RUN_STATES.find((each) => each === fields['state']);
-  if (!isTime(atMs) || !isCount(attempt) || state === undefined) return undefined;
-  return { atMs, attempt, state, ...(fields['isManual'] === true && { isManual: true }) };
+/** Whether this is what a removal has left. The next leader of that name sees a new pattern, which applies from then on. */
+export function isRemoved({ token }: ScheduleRecord): boolean {
+  return token === 0;
 }
 
 /** The start of the year 10000. */

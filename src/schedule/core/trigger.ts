@@ -1,7 +1,8 @@
-// A request for a manual run of a schedule, and its outcome, as they travel between processes and threads.
+// An operator's request to the leader of a schedule, and its outcome, as they travel between processes and threads.
 import type { Term } from '../../base/messages.js';
 import { isClusterName } from '../../base/names.js';
 import { shortLine } from '../../base/printable.js';
+import type { ScheduleCommand } from './request-rules.js';
 import { isTime } from './schedule.js';
 
 export interface TriggerRequest {
@@ -10,11 +11,15 @@ export interface TriggerRequest {
   readonly id: string;
   /** The fencing token of the addressee. It rejects a request that was meant for an earlier leadership. */
   readonly term: Term;
+  /** A {@link ScheduleCommand} or `status`, as text. Absent for `trigger`. */
+  readonly command?: string | undefined;
 }
 
-/** Either the time of the run, or an error. */
+/** The time of the run, the status of the schedule, or an error. */
 export interface TriggerOutcome {
   readonly scheduledAtMs?: number | undefined;
+  /** A `ScheduleStatus` as JSON. Release 2.0 has none, and knows no `command`. */
+  readonly status?: string | undefined;
   readonly code?: string | undefined;
   readonly message?: string | undefined;
 }
@@ -23,16 +28,26 @@ const MAX_MESSAGE_LENGTH = 500;
 
 /** Returns `undefined` unless `value` has the fields of a request. */
 export function readTriggerRequest(value: unknown): TriggerRequest | undefined {
-  const { schedule, id, term }: Readonly<Record<string, unknown>> = Object(value);
+  const { schedule, id, term, command }: Readonly<Record<string, unknown>> = Object(value);
   if (!isClusterName(schedule) || typeof id !== 'string' || !/^[\w-]{1,64}$/.test(id)) return undefined;
-  return typeof term === 'number' && Number.isSafeInteger(term) && term > 0 ? { schedule, id, term } : undefined;
+  if (typeof term !== 'number' || !Number.isSafeInteger(term) || term <= 0) return undefined;
+  if (command === undefined) return { schedule, id, term };
+  return typeof command === 'string' && readCommand(command) !== undefined
+    ? { schedule, id, term, command }
+    : undefined;
+}
+
+export function readCommand(text = 'trigger'): ScheduleCommand | 'status' | undefined {
+  if (text === 'trigger' || text === 'pause' || text === 'resume' || text === 'status') return text;
+  return /^-?\d+$/.test(text) && isTime(Number(text)) ? Number(text) : undefined;
 }
 
 /** Returns the valid fields of an untrusted outcome. */
 export function readTriggerOutcome(value: unknown): TriggerOutcome {
-  const { scheduledAtMs, code, message }: Readonly<Record<string, unknown>> = Object(value);
+  const { scheduledAtMs, status, code, message }: Readonly<Record<string, unknown>> = Object(value);
   return {
     ...(isTime(scheduledAtMs) && { scheduledAtMs }),
+    ...(typeof status === 'string' && { status }),
     ...(typeof code === 'string' && { code }),
     ...(typeof message === 'string' && { message: shortLine(message, MAX_MESSAGE_LENGTH) }),
   };

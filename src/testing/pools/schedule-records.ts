@@ -25,12 +25,17 @@ export class SimulatedScheduleRecords {
           return true;
         }),
     };
-    const schedule = pool.schedule.bind(pool);
-    pool.schedule = (name, pattern, job, options = {}) => {
-      // Invalid options are passed on as they are, to be rejected as in production.
-      const needsStore = typeof options === 'object' && options !== null && options.store === undefined;
-      return schedule(name, pattern, job, needsStore ? { ...options, store } : options);
+    // Invalid options are passed on as they are, to be rejected as in production.
+    const withStore = (options: unknown = {}): unknown =>
+      typeof options === 'object' && options !== null && Object(options).store === undefined
+        ? { ...options, store }
+        : options;
+    const [{ schedule }, { remove }] = [pool, pool.schedules];
+    pool.schedule = (...args: unknown[]) => {
+      const at = typeof args[0] === 'object' ? 2 : 3;
+      return Reflect.apply(schedule, pool, Object.assign(args, { [at]: withStore(args[at]) }));
     };
+    pool.schedules.remove = (name, options) => Reflect.apply(remove, undefined, [name, withStore(options)]);
   }
 }
 

@@ -8,7 +8,7 @@ import type { NodeStatus } from '../../election/node/status.js';
 import type { TraceEvents } from '../../election/node/tracer.js';
 import type { WorkStatus } from '../../runtime/work/leader-tasks.js';
 import type { TriggerOutcome } from '../../schedule/core/trigger.js';
-import type { TriggerOptions } from '../../schedule/schedules.js';
+import type { RequestOptions } from '../../schedule/schedules.js';
 import type { GrpcDriverOptions } from '../../transport/grpc/grpc-rpc-driver.js';
 import type { HttpDriverOptions, HttpListenOptions } from '../../transport/http/index.js';
 import type { NatsConnectOptions } from '../../transport/nats/connection-like.js';
@@ -89,7 +89,7 @@ export type WorkerEvent =
       readonly kind: 'trigger';
       readonly number: number;
       readonly name: string;
-      readonly options: Pick<TriggerOptions, 'id' | 'term'>;
+      readonly options: Omit<RequestOptions, 'signal'>;
     }
   /** Answered by `verdict`. */
   | { readonly kind: 'grantVote'; readonly number: number; readonly position: Uint8Array }

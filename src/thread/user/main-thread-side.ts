@@ -337,7 +337,9 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
   }
 
   async #trigger({ number, name, options }: Extract<WorkerEvent, { readonly kind: 'trigger' }>): Promise<void> {
-    const outcome = await toTriggerOutcome(triggerServed(this, name, options));
+    const outcome = await toTriggerOutcome(async () => ({
+      scheduledAtMs: +(await triggerServed(this, name, options)),
+    }));
     this.#link.post({ kind: 'triggered', number, outcome });
   }
 

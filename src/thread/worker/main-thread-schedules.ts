@@ -2,8 +2,8 @@ import { GraftError } from '../../base/errors.js';
 import type { ServedSchedules } from '../../election/node/election-node.js';
 import type { ScheduleStatus } from '../../schedule/core/schedule.js';
 import type { TriggerOutcome } from '../../schedule/core/trigger.js';
-import { fromTriggerOutcome } from '../../schedule/remote-trigger.js';
-import type { TriggerOptions } from '../../schedule/schedules.js';
+import { fromTriggerOutcome, scheduledAtOf } from '../../schedule/remote-trigger.js';
+import type { RequestOptions } from '../../schedule/schedules.js';
 import type { WorkerOutbox } from './main-thread-link.js';
 
 const MAX_PENDING = 64;
@@ -23,15 +23,15 @@ export class MainThreadSchedules implements ServedSchedules {
   }
 
   /** Stays pending while the main thread hangs. The client has its own timeout. */
-  async trigger(name: string, { id, term }: TriggerOptions = {}): Promise<Date> {
+  async trigger(name: string, { id, term, command }: RequestOptions = {}): Promise<Date> {
     if (this.#pending.size >= MAX_PENDING) {
       throw new GraftError('BUSY', `${MAX_PENDING} requests are waiting for the main thread: try again later`);
     }
     this.#lastNumber += 1;
     const number = this.#lastNumber;
     const outcome = new Promise<TriggerOutcome>((resolve) => this.#pending.set(number, resolve));
-    this.#outbox.post({ kind: 'trigger', number, name, options: { id, term } });
-    return fromTriggerOutcome(await outcome);
+    this.#outbox.post({ kind: 'trigger', number, name, options: { id, term, command } });
+    return scheduledAtOf(fromTriggerOutcome(await outcome));
   }
 
   settle(number: number, outcome: TriggerOutcome): void {

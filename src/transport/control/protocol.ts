@@ -5,7 +5,7 @@ import { type ClusterName, describe, isNodeId, type NodeId } from '../../base/na
 import type { NodeControls } from '../../election/rpc-driver.js';
 import { fitSchedules, jsonBytes } from '../../schedule/core/schedule-json.js';
 import type { TriggerOutcome, TriggerRequest } from '../../schedule/core/trigger.js';
-import { toTriggerOutcome } from '../../schedule/remote-trigger.js';
+import { statusOutcome, toTriggerOutcome } from '../../schedule/remote-trigger.js';
 import { decodeTriggerBody } from './trigger-request.js';
 
 /** Fields may be added within a version, but their meaning never changes. */
@@ -112,10 +112,15 @@ async function trigger(
 ): Promise<TriggerOutcome & Partial<Pick<ControlError, 'error'>>> {
   if (!allowStepDown || node.trigger === undefined) {
     const advice = 'start it with --allow-step-down, or its driver with allowStepDown: true';
-    const message = `node ${id} does not accept requests to run a schedule: ${advice}`;
+    const message = `node ${id} does not accept requests to its schedules: ${advice}`;
     return { error: 'stepDownOff', code: 'STEP_DOWN_OFF', message };
   }
-  const outcome = await toTriggerOutcome(node.trigger(schedule, options));
+  const outcome = await toTriggerOutcome(async () => {
+    const all = node.schedules?.() ?? [];
+    if (options.command === 'status') return statusOutcome(schedule, all, () => all.map(({ name }) => name));
+    const status = JSON.stringify(all.find(({ name }) => name === schedule));
+    return { status, scheduledAtMs: (await node.trigger?.(schedule, options))?.getTime() };
+  });
   return outcome.code === undefined ? outcome : { ...outcome, error: ERRORS_BY_CODE.get(outcome.code) ?? 'failed' };
 }
 

@@ -19,6 +19,7 @@ import {
   findGrowth,
   findMisfit,
   isInCluster,
+  longestValue,
 } from './stream-settings.js';
 
 const RETRY_MS = 250;
@@ -175,6 +176,7 @@ export class BucketSetup implements ChannelSetup {
     this.#creation = undefined;
     if (this.#isOpen) this.#obstacle = '';
     this.#bucket.allowsExpiry = allowsExpiry(settings);
+    this.#bucket.longestValue = longestValue(settings);
     this.#bucket.location = typeof domain === 'string' && domain !== '' ? `${bucket} in domain ${domain}` : bucket;
     if (misfit === undefined && isInCluster(info)) this.#checkReplicas(replicas, settings);
     return { misfit: misfit && `bucket ${bucket} ${misfit}`, growth: growth && `bucket ${bucket} ${growth}` };

@@ -43,6 +43,8 @@ export class JetstreamBucketDriver implements ObservableBucketDriver {
       words: JETSTREAM_WORDS,
       responseMs: 0,
       tell: (ear, payload) => bucket.tell(ear, payload),
+      read: (request, key) => bucket.read(request, key),
+      write: (request, write) => bucket.write(request, write),
       keys: (prefix) => bucket.keys(prefix),
       get: (key) => bucket.get(key),
       describe: async () => {

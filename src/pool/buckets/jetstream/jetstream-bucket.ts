@@ -30,6 +30,7 @@ export class JetstreamBucket implements OpenBucket {
   readonly apiPrefix: string;
   /** False if the servers would reject a write with `keepSeconds`. They keep every key then. */
   allowsExpiry = false;
+  longestValue: number | undefined;
   location: string;
   misfit: string | undefined;
   /** Called when a request has failed in a way that an inspection of the stream may explain or repair. */
@@ -84,7 +85,6 @@ export class JetstreamBucket implements OpenBucket {
     return this.#awaitResponse((token) => this.#sendRequest(token, subject, body));
   }
 
-  /** See {@link ObservedBucket.keys}. */
   async keys(prefix: string): Promise<readonly string[] | undefined> {
     const start = this.subjects.keys + prefix;
     const response = await this.request(this.subjects.info, { subjects_filter: `${start}>` });

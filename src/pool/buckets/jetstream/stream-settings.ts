@@ -13,6 +13,7 @@ type StreamSettings = JsonObject;
 
 /** The size of the longest write with its headers, in bytes, without the name of the member. */
 const MAX_WRITE_BYTES = 192;
+const WRITE_HEADER_BYTES = 80;
 
 /** Returns the settings of a new bucket. Key-value clients open it like one of their own. */
 export function bucketSettings(bucket: string, replicas: number, maxBytes?: number): StreamSettings {
@@ -116,6 +117,11 @@ function findLostVotes(settings: StreamSettings, use: BucketUse): string | undef
     return 'has a subject transform, which stores writes under other keys: name another one';
   }
   return undefined;
+}
+
+/** The limit of a message, less the header of a write. */
+export function longestValue({ max_msg_size: maxSize }: StreamSettings): number | undefined {
+  return isSet(maxSize) ? Number(maxSize) - WRITE_HEADER_BYTES : undefined;
 }
 
 function findRejectedWrites(settings: StreamSettings, use: BucketUse): string | undefined {

@@ -19,7 +19,6 @@ const OBSERVER_POLL_MS = 50;
 /** A slow response does not cost the connection, however short `promiseMs` is. */
 const MIN_TIMEOUT_MS = 3_000;
 const DESCRIBE_TIMEOUT_MS = 1_000;
-const MAX_LISTED_KEYS = 100_000;
 
 /**
  * Runs a bucket in the async context in which this module was loaded, since Node.js offers no empty one. In that of
@@ -63,10 +62,9 @@ export class PostgresBucketDriver implements ObservableBucketDriver {
       // The members' poll for the notice, and then this one's for their responses.
       responseMs: MAX_POLL_MS + 2 * OBSERVER_POLL_MS,
       tell: (ear, payload) => bucket.tell(ear, payload),
-      keys: async (prefix) => {
-        const result = await bucket.query(tables.list(prefix, MAX_LISTED_KEYS));
-        return result?.rows.map(({ key }) => String(key).slice(prefix.length));
-      },
+      read: (request, key) => bucket.read(request, key),
+      write: (request, write) => bucket.write(request, write),
+      keys: (prefix) => bucket.keys(prefix),
       get: async (key) => {
         const result = await bucket.query(tables.read([key]));
         const { value, written_ms = 0 } = result?.rows[0] ?? {};

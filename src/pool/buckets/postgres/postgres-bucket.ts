@@ -12,6 +12,7 @@ const MAX_BACKOFF_MS = 500;
 /** Failures are reported once they have recurred for this long, so a reset connection is not. */
 const REPORT_AFTER_MS = 1_000;
 const MAX_REPORTS_PER_OUTAGE = 8;
+const MAX_LISTED_KEYS = 100_000;
 
 export interface PostgresBucketSettings extends Omit<ConnectionSettings, 'signal'> {
   /** The longest time between two transactions. */
@@ -90,6 +91,11 @@ export class PostgresBucket implements OpenBucket {
   tell(ear: string, payload: Uint8Array): void {
     this.#queued.notices.push({ ear, payload });
     this.#idle.abort();
+  }
+
+  async keys(prefix: string): Promise<readonly string[] | undefined> {
+    const result = await this.query(this.#tables.list(prefix, MAX_LISTED_KEYS));
+    return result?.rows.map(({ key }) => String(key).slice(prefix.length));
   }
 
   /** Adds a statement to the next transaction. Resolves with `undefined` if that fails. */

@@ -135,6 +135,8 @@ export type Notice =
       readonly session: Session;
       readonly member: NodeId;
       readonly everyMs: number;
+      /** The sender's major version. Release 2.0 sends none. It plays no part in elections. */
+      readonly release?: number | undefined;
       readonly groups?: readonly ShardCount[] | undefined;
       /** Kept apart, as other members expect them. */
       readonly pausedGroups?: readonly ShardCount[] | undefined;

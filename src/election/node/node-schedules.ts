@@ -1,0 +1,50 @@
+import { GraftError } from '../../base/errors.js';
+import type { Clock } from '../../runtime/clock.js';
+import { byScheduleName } from '../../schedule/core/schedule-status.js';
+import { withoutLeader } from '../../schedule/direct-access.js';
+import { stillScheduled, TRIGGER_TIMEOUT_MS } from '../../schedule/remote-trigger.js';
+import type { ScheduleAccess } from '../../schedule/schedule-controls.js';
+import type { Schedules } from '../../schedule/schedules.js';
+
+/** The node that has the schedules. */
+interface ScheduledNode {
+  readonly settings: { readonly id: string };
+  readonly reporter: { readonly clock: Clock };
+  readonly fencingToken: number | undefined;
+  readonly leader: string | undefined;
+}
+
+/** A node forwards nothing, so only the leader serves these calls. A removal needs just the store. */
+export function nodeScheduleAccess(
+  schedules: Schedules,
+  node: ScheduledNode,
+  assertOpen: (call: string) => void,
+): ScheduleAccess {
+  const ledTerm = (call: string): number => {
+    assertOpen(call);
+    const { fencingToken: term, leader = 'nobody' } = node;
+    if (term !== undefined) return term;
+    const text = `node ${node.settings.id} does not lead; ${leader} does, as far as is known`;
+    throw new GraftError(
+      'NOT_LEADER',
+      `${text}: call ${call}() on the leader, or use graft ${call === 'trigger' ? call : 'schedules'}`,
+    );
+  };
+  return {
+    async list() {
+      ledTerm('list');
+      return schedules.list().toSorted(byScheduleName);
+    },
+    async send(schedule, command, { store, signal = new AbortController().signal }) {
+      if (command !== 'remove') {
+        const term = ledTerm(command === 'status' ? 'runs' : typeof command === 'number' ? 'trigger' : command);
+        return await schedules.serve(schedule, { term, command: String(command), signal });
+      }
+      assertOpen(command);
+      if (schedules.has(schedule)) throw stillScheduled(schedule);
+      const call = { schedule, id: '', command, clock: node.reporter.clock, timeoutMs: TRIGGER_TIMEOUT_MS, signal };
+      const access = { bucket: undefined, store, names: () => schedules.names() };
+      return await withoutLeader(access, call, new GraftError('NO_LEADER', `nobody leads schedule ${schedule}`));
+    },
+  };
+}

@@ -1,0 +1,42 @@
+import type { Clock } from '../../runtime/clock.js';
+import { VERSION } from '../../version.js';
+import type { Session } from '../core/ids.js';
+import type { Notice } from '../core/jetstream/records.js';
+import type { decodeNotice } from '../wire/bucket-json.js';
+
+/** After how many of its intervals a silent member counts as gone. */
+const NOTICES_MISSED = 3;
+
+export function withRelease(notice: Notice): Notice {
+  return notice.kind === 'present' ? { ...notice, release: Number.parseInt(VERSION, 10) } : notice;
+}
+
+/** The members of a bucket that run release 2.0. */
+export class OlderMembers {
+  readonly #clock: Clock;
+  readonly #present = new Map<Session, { readonly member: string; readonly untilMs: number }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  receive(notice: NonNullable<ReturnType<typeof decodeNotice>>): void {
+    if (notice.kind === 'absent') this.#present.delete(notice.session);
+    if (notice.kind !== 'present' || notice.release !== undefined) return;
+    this.#present.set(notice.session, {
+      member: notice.member,
+      untilMs: this.#clock.nowMs() + NOTICES_MISSED * notice.everyMs,
+    });
+    this.#forgetSilent();
+  }
+
+  any(): string | undefined {
+    this.#forgetSilent();
+    return this.#present.values().next().value?.member;
+  }
+
+  #forgetSilent(): void {
+    for (const [session, { untilMs }] of this.#present)
+      if (untilMs <= this.#clock.nowMs()) this.#present.delete(session);
+  }
+}

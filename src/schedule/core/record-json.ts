@@ -1,0 +1,110 @@
+// The stored form of a schedule's record; see docs/internals/formats.md.
+import { fieldsOf, isCount, tryParseJson } from '../../base/json.js';
+import { isNodeId } from '../../base/names.js';
+import { shortLine } from '../../base/printable.js';
+import { MAX_RUN_ERROR_LENGTH, MAX_RUNS, withoutOldest } from './run-history.js';
+import { isTime, type PastRun, RUN_STATES, type RunStatus, type ScheduleRecord } from './schedule.js';
+
+/** The width of users' columns. It is counted in bytes, which is safe for both kinds of limit. */
+export const MAX_RECORD_LENGTH = 2_048;
+/** An instance of release 2.0 finds such a record unreadable, stops, and logs its beginning. */
+const NEEDS = 'release 3.0: upgrade, or resume the schedule. Do not delete this record';
+const SHORTEST_ERROR_LENGTH = 20;
+
+/** Leaves out as much history as `maxBytes` demands. If that is not enough for any store, it shortens the error. */
+export function encodeScheduleRecord(record: ScheduleRecord, maxBytes: number = MAX_RECORD_LENGTH): string {
+  const { last, retryAtMs, error, pausedMs } = record;
+  const [queue, pauses] = [unlessEmpty(record.queue), unlessEmpty(record.pauses)];
+  // A run that waits for its retry is stored as interrupted. Peers read `retryAtMs` only in that state.
+  const stored = { ...record, queue, pauses, last: retryAtMs === undefined ? last : { ...last, state: 'interrupted' } };
+  const encode = (changes: object): string => {
+    const fields = { ...stored, ...changes };
+    return JSON.stringify((pausedMs ?? queue ?? pauses) === undefined ? fields : { needs: NEEDS, record: fields });
+  };
+  for (let runs = record.runs ?? []; runs.length > 0; runs = withoutOldest(runs)) {
+    const text = encode({ runs: runs.map(encodePastRun) });
+    if (Buffer.byteLength(text) <= maxBytes) return text;
+  }
+  const text = encode({ runs: undefined });
+  if (text.length <= MAX_RECORD_LENGTH) return text;
+  return encode({ runs: undefined, error: error && shortLine(error, SHORTEST_ERROR_LENGTH) });
+}
+
+/** Returns `undefined` unless `text` is the JSON of a record. A stored record may be padded with blanks on either side. */
+export function parseScheduleRecord(text: string): ScheduleRecord | undefined {
+  const outer = fieldsOf(tryParseJson(text));
+  const fields = outer['needs'] === NEEDS ? fieldsOf(outer['record']) : outer;
+  const { version, token, pattern, timezone, afterMs, nextMs } = fields;
+  const last = readRunStatus(fields['last']);
+  if (!isCount(version) || !isCount(token) || !isTime(afterMs)) return undefined;
+  if (typeof pattern !== 'string' || typeof timezone !== 'string') return undefined;
+  if ((nextMs !== undefined && !isTime(nextMs)) || (fields['last'] !== undefined && last === undefined))
+    return undefined;
+  const time = (name: string): number | undefined => (isTime(fields[name]) ? fields[name] : undefined);
+  const count = (name: string): number | undefined => (isCount(fields[name]) ? fields[name] : undefined);
+  const list = (name: string): unknown[] | undefined => (Array.isArray(fields[name]) ? fields[name] : undefined);
+  const retryAtMs = last?.state === 'interrupted' ? time('retryAtMs') : undefined;
+  const hasFailed = last?.state === 'failed' || retryAtMs !== undefined;
+  const error = fields['error'] ?? (hasFailed ? 'its error was not recorded' : undefined);
+  return {
+    ...{ version, token, pattern, timezone, afterMs, nextMs, retryAtMs },
+    last: last && hasFailed ? { ...last, state: 'failed' } : last,
+    failures: count('failures'),
+    requestedMs: time('requestedMs'),
+    queue: list('queue')?.filter(isTime),
+    requests: list('requests')?.filter(isPairOf((id) => typeof id === 'string')),
+    gaps: list('gaps')?.filter(isPairOf(isTime)),
+    error: typeof error === 'string' ? shortLine(error) : undefined,
+    lastSuccessMs: time('lastSuccessMs'),
+    lastSkipMs: time('lastSkipMs'),
+    crashes: count('crashes'),
+    resumeAtMs: time('resumeAtMs'),
+    activeMs: time('activeMs'),
+    earlierAttempts: count('earlierAttempts'),
+    pausedMs: time('pausedMs'),
+    pauses: list('pauses')?.filter(isPairOf(isTime)),
+    runs: readPastRuns(list('runs')?.map(decodePastRun)),
+  };
+}
+
+function unlessEmpty<Item>(list: readonly Item[] | undefined): readonly Item[] | undefined {
+  return list?.length ? list : undefined;
+}
+
+function isPairOf<First>(isFirst: (value: unknown) => value is First): (pair: unknown) => pair is [First, number] {
+  return (pair): pair is [First, number] => Array.isArray(pair) && isFirst(pair[0]) && isTime(pair[1]);
+}
+
+function encodePastRun({ atMs, attempt, state, isManual, startMs, durationMs, instance, error }: PastRun): unknown[] {
+  return [atMs, attempt, state, isManual ? 1 : 0, startMs, durationMs, instance, ...(error ? [error] : [])];
+}
+
+function decodePastRun(entry: unknown): object {
+  const [atMs, attempt, state, manual, startMs, durationMs, instance, error] = Array.isArray(entry) ? entry : [];
+  return { atMs, attempt, state, isManual: manual === 1, startMs, durationMs, instance, error };
+}
+
+/** Returns the valid entries of an untrusted list of {@link PastRun}. */
+export function readPastRuns(list: unknown): readonly PastRun[] | undefined {
+  if (!Array.isArray(list)) return undefined;
+  return list.slice(0, MAX_RUNS).flatMap((entry) => {
+    const [run, { startMs, durationMs, instance, error }] = [readRunStatus(entry), fieldsOf(entry)];
+    if (run === undefined) return [];
+    return {
+      ...run,
+      startMs: isTime(startMs) ? startMs : undefined,
+      durationMs: isCount(durationMs) ? durationMs : undefined,
+      instance: isNodeId(instance) ? instance : undefined,
+      error: typeof error === 'string' ? shortLine(error, MAX_RUN_ERROR_LENGTH) : undefined,
+    };
+  });
+}
+
+/** Returns `undefined` unless `value` is a {@link RunStatus}. */
+export function readRunStatus(value: unknown): RunStatus | undefined {
+  const fields = fieldsOf(value);
+  const { atMs, attempt } = fields;
+  const state = RUN_STATES.find((each) => each === fields['state']);
+  if (!isTime(atMs) || !isCount(attempt) || state === undefined) return undefined;
+  return { atMs, attempt, state, ...(fields['isManual'] === true && { isManual: true }) };
+}

@@ -1,0 +1,56 @@
+// What operators see of a record, and of a group of schedules.
+import { runsOf } from './run-history.js';
+import { type ScheduleCounts, type ScheduleRecord, type ScheduleStatus, unlessFuture } from './schedule.js';
+
+const OVERDUE_MS = 60_000;
+
+/** The part of a status that only the leader of a schedule, or its record, has. */
+export type ScheduleState = Omit<ScheduleStatus, 'name' | 'pattern' | 'timezone'>;
+
+/** The status of the schedules on one shard of a group. It has the name of the shard's election. */
+export interface ShardStatus extends ScheduleStatus {
+  /** Some of those that are failing or paused. */
+  readonly named?: readonly ScheduleStatus[] | undefined;
+}
+
+/** Everything but the history, which most callers do not need. */
+export function stateOf(record: ScheduleRecord, wallMs: number): ScheduleState {
+  const { last, error, pausedMs } = record;
+  const retryAtMs = last?.state === 'interrupted' ? record.resumeAtMs : record.retryAtMs;
+  return {
+    ...{ last, nextMs: pausedMs === undefined ? record.nextMs : undefined, error, retryAtMs, pausedMs },
+    lastSuccessMs: unlessFuture(record.lastSuccessMs, wallMs),
+    lastSkipMs: unlessFuture(record.lastSkipMs, wallMs),
+    overdueMs: overdueMsOf(record, wallMs),
+  };
+}
+
+export function statusOf(name: string, record: ScheduleRecord, wallMs: number): ScheduleStatus {
+  const { pattern, timezone } = record;
+  return { name, pattern, timezone, ...stateOf(record, wallMs), runs: runsOf(record) };
+}
+
+/** For how long a scheduled run or a retry has been due without starting, if that is long enough to be a problem. */
+export function overdueMsOf({ nextMs, retryAtMs, pausedMs }: ScheduleRecord, wallMs: number): number | undefined {
+  const lateMs = wallMs - Math.min(nextMs ?? wallMs, retryAtMs ?? wallMs);
+  return lateMs >= OVERDUE_MS && pausedMs === undefined ? lateMs : undefined;
+}
+
+/** Replaces the shards of each group by one summary, which the schedules that they name follow. */
+export function withGroupsMerged(all: readonly ShardStatus[]): readonly ScheduleStatus[] {
+  return [...Map.groupBy(all, ({ group }) => group)].flatMap(([group, shards]) => {
+    if (group === undefined) return shards;
+    const sum = (field: keyof ScheduleCounts) =>
+      shards.reduce((total, { counts }) => total + (counts?.[field] ?? 0), 0);
+    const times = shards.flatMap(({ nextMs }) => nextMs ?? []);
+    const summary: ScheduleStatus = {
+      ...{ name: group, pattern: '', timezone: '', group, nextMs: times.length > 0 ? Math.min(...times) : undefined },
+      counts: { schedules: sum('schedules'), failing: sum('failing'), paused: sum('paused'), waiting: sum('waiting') },
+    };
+    return [summary, ...shards.flatMap(({ named = [] }) => named)];
+  });
+}
+
+export function byScheduleName(one: ScheduleStatus, other: ScheduleStatus): number {
+  return one.name < other.name ? -1 : 1;
+}

@@ -1,0 +1,116 @@
+// Serves requests from the records themselves, when no leader does. Every write is a compare-and-set, so a leader that
+// appears meanwhile cannot start a run without seeing it.
+import { causeText, GraftError } from '../base/errors.js';
+import { isClusterName } from '../base/names.js';
+import { nearestName } from '../base/options.js';
+import { type Clock, calendarMs } from '../runtime/clock.js';
+import { forEachAtOnce } from '../runtime/concurrency.js';
+import { parseScheduleRecord } from './core/record-json.js';
+import { removedRecord, withPauseRequests } from './core/request-rules.js';
+import { isRemoved, type ScheduleStatus } from './core/schedule.js';
+import { statusOf } from './core/schedule-status.js';
+import type { TriggerOutcome } from './core/trigger.js';
+import type { ScheduleStore, WatchedScheduleStore } from './options.js';
+import { type TriggerCall, unconfirmedTrigger, unknownSchedule } from './remote-trigger.js';
+import { StoredRecord, withStoreTimeout } from './stored-record.js';
+
+const READS_AT_ONCE = 100;
+
+export interface DirectAccess {
+  /** A pool's bucket, if it has one. */
+  readonly bucket: WatchedScheduleStore | undefined;
+  /** Takes the place of the bucket. */
+  readonly store?: ScheduleStore | undefined;
+  /** The schedules that some instance is known to have. */
+  readonly names: () => readonly string[];
+}
+
+/** Implements `TriggerRoute.withoutLeader`. */
+export async function withoutLeader(
+  access: DirectAccess,
+  call: TriggerCall,
+  error: GraftError,
+): Promise<TriggerOutcome> {
+  const { schedule, command, clock, signal } = call;
+  const { bucket, store = bucket } = access;
+  const outcome = store && mayBypass(command, error) ? await serveFromStore(store, call) : undefined;
+  if (outcome !== undefined) return outcome;
+  if (error.code !== 'NO_LEADER') throw error;
+  if (command === 'remove' && store === undefined) {
+    const advice = 'pass its store to remove(), or delete the record there';
+    throw new GraftError('INVALID_OPTION', `only its store can remove schedule ${schedule}: ${advice}`);
+  }
+  const known = access.names();
+  if (known.includes(schedule)) throw error;
+  const stored = bucket === undefined ? [] : await storedNames(bucket, clock, signal);
+  const names = [...new Set([...known, ...stored])].filter((name) => name !== schedule);
+  // A request for a run waits for a leader, unless the schedule has never had one.
+  const needsLeader = !mayBypass(command, error) && stored.includes(schedule);
+  // Without a bucket, other instances may have schedules that this one does not know.
+  const mayExist = stored.length === 0 && command !== 'remove' && nearestName(schedule, names) === undefined;
+  throw needsLeader || mayExist ? error : unknownSchedule(schedule, names);
+}
+
+/** The status of every record in a bucket. */
+export async function listStored(
+  bucket: WatchedScheduleStore,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<ScheduleStatus[]> {
+  const listed: ScheduleStatus[] = [];
+  await forEachAtOnce(await storedNames(bucket, clock, signal), READS_AT_ONCE, async (name) => {
+    const text = await withStoreTimeout(clock, signal, (waiting) => bucket.peek(name, waiting));
+    const status = storedStatus(name, text, clock);
+    if (status !== undefined) listed.push(status);
+  });
+  return listed;
+}
+
+/** A silent leader may still have the schedule. One of release 2.0 would lose the outcome of its run to a pause. */
+function mayBypass(command: TriggerCall['command'], { code }: GraftError): boolean {
+  if (command === 'trigger' || typeof command === 'number') return false;
+  if (code === 'NO_LEADER' || code === 'INVALID_OPTION') return true;
+  return command !== 'remove' && (code === 'NO_ANSWER' || (code === 'UPGRADE_NEEDED' && command !== 'pause'));
+}
+
+/** Resolves with `undefined` if the store has no such schedule. */
+async function serveFromStore(store: ScheduleStore, call: TriggerCall): Promise<TriggerOutcome | undefined> {
+  const { schedule: name, id, command, clock, signal } = call;
+  const stored = new StoredRecord({ name, store, clock });
+  for (;;) {
+    const { text, record } = await stored.read(signal).catch((cause: unknown) => {
+      throw new GraftError('NO_ANSWER', `the record of schedule ${name} cannot be read: ${causeText(cause)}`, {
+        cause,
+      });
+    });
+    const status = storedStatus(name, text, clock);
+    if (status === undefined && (command !== 'remove' || text === undefined)) return undefined;
+    if (command === 'status') return { status: JSON.stringify(status) };
+    const wallMs = calendarMs(clock);
+    let changed = removedRecord(record, wallMs);
+    if (command === 'pause' || command === 'resume') {
+      if (record === undefined) throw new GraftError('SCHEDULE_BLOCKED', String(status?.problem));
+      changed = withPauseRequests(record, { command, ids: [id] }, wallMs);
+    }
+    const isWritten = await stored.write(changed, signal).catch((cause: unknown) => {
+      throw unconfirmedTrigger(name, causeText(cause));
+    });
+    if (isWritten) return { scheduledAtMs: wallMs };
+  }
+}
+
+function storedStatus(name: string, text: string | undefined, clock: Clock): ScheduleStatus | undefined {
+  if (text === undefined) return undefined;
+  const record = parseScheduleRecord(text);
+  if (record === undefined)
+    return { name, pattern: '', timezone: '', problem: `the record of schedule ${name} is unreadable` };
+  return isRemoved(record) ? undefined : statusOf(name, record, calendarMs(clock));
+}
+
+async function storedNames(
+  bucket: WatchedScheduleStore,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  return (await withStoreTimeout(clock, signal, (waiting) => bucket.names(waiting))).filter(isClusterName);
+}

@@ -1,0 +1,236 @@
+// Many schedules with one job, such as one for each tenant. They are hashed onto a fixed number of shards, and the owner of a
+// shard runs a Scheduler for each of its schedules. So they need no elections of their own.
+import { aboutSchedule, GraftError, publishedText } from '../base/errors.js';
+import { Permits } from '../runtime/concurrency.js';
+import { ChildSignal, nextTurn, onAbort, sleepUnlessAborted, untilAborted } from '../runtime/timeouts.js';
+import type { Leadership } from '../runtime/work/leader-task.js';
+import type { SchedulePolicy, ScheduleStatus } from './core/schedule.js';
+import { scheduleFinding } from './core/schedule-finding.js';
+import { MAX_NAMED } from './core/schedule-json.js';
+import type { ShardStatus } from './core/schedule-status.js';
+import { GroupList, type GroupSchedule, type ScheduleGroupJob, shardElection, shardOf } from './group-list.js';
+import type { TrackJob } from './job-attempt.js';
+import type { ScheduledJob, ScheduleStore } from './options.js';
+import { RECHECK_MS, type RegisteredSchedule, Scheduler } from './scheduler.js';
+import { SteadyDate } from './steady-date.js';
+
+/** More calls of the store in one round trip would delay the renewal of the leases. */
+const MAX_CALLS = 100;
+/** A larger difference between the date and the timers is a step of the clock. */
+const MAX_DRIFT_MS = 100;
+const RESTART_MS = 1_000;
+
+export interface ScheduleGroupDeps {
+  /** What all its schedules have in common. `name` is that of the group. */
+  readonly common: Omit<RegisteredSchedule, 'job' | 'track' | 'timetable' | 'handover'>;
+  readonly job: ScheduleGroupJob;
+  readonly concurrency: number;
+  readonly timezone: string | undefined;
+  readonly trackerFor: (election: string) => TrackJob;
+  readonly watch: (name: string, onValue: (text: string | undefined) => void) => (() => void) | undefined;
+}
+
+/** A schedule that this instance is running, or is stopping. */
+interface ActiveSchedule {
+  schedule?: RegisteredSchedule;
+  scheduler?: Scheduler | undefined;
+  stop?: AbortController;
+  /** Why it does not run, if its scheduler cannot tell. */
+  problem?: GraftError | undefined;
+  /** The last call of its job. It never rejects. */
+  call?: Promise<unknown>;
+  done?: Promise<void>;
+}
+
+/** One call of `schedule()` for a group. */
+export class ScheduleGroup {
+  readonly #deps: ScheduleGroupDeps;
+  readonly #shared: NonNullable<RegisteredSchedule['shared']>;
+  readonly #calls = new Permits(MAX_CALLS);
+  readonly #led = new Map<number, Leadership>();
+  /** By id. One whose job hangs stays here, also after its shard has moved. */
+  readonly #active = new Map<string, ActiveSchedule>();
+  /** Those whose last run is not recorded yet, by id. */
+  readonly #unrecorded = new Map<string, RegisteredSchedule['open']>();
+  #list: GroupList;
+
+  /** @throws GraftError `INVALID_OPTION` */
+  constructor(deps: ScheduleGroupDeps, schedules: readonly GroupSchedule[]) {
+    this.#deps = deps;
+    this.#list = new GroupList(deps.common.name, schedules, deps.timezone);
+    this.#shared = { date: new SteadyDate(deps.common.clock, deps.common), slots: new Permits(deps.concurrency) };
+  }
+
+  get store(): ScheduleStore {
+    return this.#deps.common.store;
+  }
+
+  has(id: string): boolean {
+    return this.#list.has(id);
+  }
+
+  names(): readonly string[] {
+    return this.#list.ids().map((id) => this.#list.nameOf(id));
+  }
+
+  /** Undefined unless this instance runs it. @throws GraftError why it cannot. */
+  schedulerOf(id: string): Scheduler | undefined {
+    const { scheduler, problem } = this.#active.get(id) ?? {};
+    if (problem !== undefined) throw new GraftError('SCHEDULE_BLOCKED', problem.message, { cause: problem });
+    return scheduler;
+  }
+
+  /** The status of one schedule, with its history. */
+  detailsOf(id: string): ScheduleStatus {
+    return { ...this.#statusOf(id), runs: this.#active.get(id)?.scheduler?.runs() };
+  }
+
+  #statusOf(id: string): ScheduleStatus {
+    const { schedule, scheduler, problem } = this.#active.get(id) ?? {};
+    const { pattern = '', timezone = '' } = schedule?.timetable ?? {};
+    const state = problem === undefined ? scheduler?.state() : { problem: publishedText(problem) };
+    const status = { name: this.#list.nameOf(id), pattern, timezone, group: this.#deps.common.name, ...state };
+    return scheduler?.isWaitingForSlot ? { ...status, overdueMs: undefined } : status;
+  }
+
+  /** The status of each shard that this instance leads. */
+  status(): readonly ShardStatus[] {
+    const group = this.#deps.common.name;
+    return [...this.#led.keys()].map((shard) => {
+      const ids = this.#list.ids(shard);
+      const all = ids.map((id) => this.#statusOf(id));
+      const failing = all.filter(scheduleFinding);
+      const paused = all.filter(({ pausedMs }) => pausedMs !== undefined);
+      const waiting = ids.filter((id) => this.#active.get(id)?.scheduler?.isWaitingForSlot).length;
+      const times = all.flatMap(({ nextMs }) => nextMs ?? []);
+      return {
+        ...{ name: shardElection(group, shard), pattern: '', timezone: '', group },
+        nextMs: times.length > 0 ? Math.min(...times) : undefined,
+        counts: { schedules: all.length, failing: failing.length, paused: paused.length, waiting },
+        named: [...new Set([...failing, ...paused])].slice(0, MAX_NAMED),
+      };
+    });
+  }
+
+  /** See `Pool.setSchedules`. Nothing changes if it throws. */
+  setList(schedules: readonly GroupSchedule[]): void {
+    const previous = this.#list;
+    this.#list = new GroupList(this.#deps.common.name, schedules, this.#deps.timezone);
+    for (const [id, active] of this.#active) {
+      if (this.#list.isSame(id, previous)) continue;
+      const settings = this.#list.has(id) ? this.#settingsOf(id) : undefined;
+      // A running job is not disturbed by a new pattern.
+      if (active.scheduler && active.schedule && settings && !(settings instanceof GraftError)) {
+        Object.assign(active.schedule, settings);
+        active.scheduler.wake();
+      } else
+        active.stop?.abort(new GraftError('NOT_LEADER', `the list has no valid ${this.#list.nameOf(id)} any more`));
+    }
+    for (const shard of this.#led.keys()) this.#startAll(shard);
+  }
+
+  /** The leader work of one shard. It does not wait for a hung job, which would keep the others from their next owner. */
+  async lead(shard: number, leadership: Leadership): Promise<void> {
+    this.#led.set(shard, leadership);
+    this.#startAll(shard);
+    await new Promise<void>((resolve) => onAbort(leadership.signal, resolve));
+    const stopping = [...this.#active].filter(([id, { scheduler }]) => scheduler && shardOf(id) === shard);
+    await untilAborted(Promise.all(stopping.map(([, { done }]) => done)), leadership.lost).catch(() => undefined);
+    this.#led.delete(shard);
+  }
+
+  /** Wakes all schedulers when the date has jumped, until `signal` aborts. */
+  async watchDate(signal: AbortSignal): Promise<void> {
+    const { clock, timers } = this.#deps.common;
+    const offsetMs = (): number => this.#shared.date.nowMs() - clock.nowMs();
+    for (let knownMs = offsetMs(); !signal.aborted; await sleepUnlessAborted(timers, RECHECK_MS, signal)) {
+      if (Math.abs(offsetMs() - knownMs) < MAX_DRIFT_MS) continue;
+      knownMs = offsetMs();
+      for (const { scheduler } of this.#active.values()) scheduler?.wake();
+    }
+  }
+
+  #startAll(shard: number): void {
+    for (const id of this.#list.ids(shard)) {
+      if (this.#active.has(id)) continue;
+      const active: ActiveSchedule = {};
+      this.#active.set(id, active);
+      active.done = this.#keepRunning(id, active);
+    }
+  }
+
+  /** Runs a schedule for as long as it is listed and its shard is led. Never rejects. */
+  async #keepRunning(id: string, active: ActiveSchedule): Promise<void> {
+    const shard = shardOf(id);
+    for (let led = this.#led.get(shard); led?.signal.aborted === false && this.has(id); led = this.#led.get(shard)) {
+      const stop = new ChildSignal(led.signal);
+      active.stop = stop;
+      await this.#runOnce(id, active, { ...led, signal: stop.signal, setFailing: () => undefined });
+      stop.detach();
+    }
+    this.#active.delete(id);
+  }
+
+  /** Where a single schedule would step down, this one waits, since the shard has others. */
+  async #runOnce(id: string, active: ActiveSchedule, leadership: Leadership): Promise<void> {
+    const { common, watch } = this.#deps;
+    const { signal } = leadership;
+    // Thousands of patterns are parsed in portions, so that heartbeats get through.
+    const release = await this.#calls.acquire();
+    await nextTurn(common.clock);
+    release();
+    if (signal.aborted) return;
+    const settings = this.#settingsOf(id);
+    active.problem = undefined;
+    if (settings instanceof GraftError) {
+      this.#fail(active, settings);
+      return await new Promise<void>((resolve) => onAbort(signal, resolve));
+    }
+    const schedule = this.#scheduleOf(id, active, settings);
+    const scheduler = new Scheduler(schedule, leadership);
+    const stopWatching = watch(schedule.name, (text) => scheduler.observe(text));
+    Object.assign(active, { schedule, scheduler });
+    await scheduler.run().catch((error: GraftError) => this.#fail(active, error));
+    active.scheduler = undefined;
+    stopWatching?.();
+    if (schedule.open === undefined) this.#unrecorded.delete(id);
+    else this.#unrecorded.set(id, schedule.open);
+    if (active.problem === undefined) return;
+    // The next attempt may have the same fencing token, so it must not overlap with a hung one.
+    await untilAborted(Promise.resolve(active.call), leadership.lost).catch(() => undefined);
+    await sleepUnlessAborted(common.timers, RESTART_MS, signal);
+  }
+
+  #scheduleOf(id: string, active: ActiveSchedule, settings: Settings): RegisteredSchedule {
+    const { common, job, trackerFor } = this.#deps;
+    // A copy of the run would read its signals, which counts as using them.
+    const jobOfId: ScheduledJob = (run) => job(Object.assign(run, { id }));
+    const track: TrackJob = (call, lost) => {
+      const tracked = trackerFor(shardElection(common.name, shardOf(id)))(call, lost);
+      active.call = tracked.catch(() => undefined);
+      return tracked;
+    };
+    return {
+      ...{ ...common, ...settings, name: this.#list.nameOf(id), job: jobOfId, track, handover: undefined },
+      ...{ shared: this.#shared, calls: this.#calls, open: this.#unrecorded.get(id) },
+    };
+  }
+
+  #settingsOf(id: string): Settings | GraftError {
+    const name = this.#list.nameOf(id);
+    try {
+      const { timetable, sinceMs } = this.#list.parse(id);
+      return { timetable, policy: { ...this.#deps.common.policy, sinceMs } satisfies SchedulePolicy };
+    } catch (cause) {
+      const text = `schedule ${name} cannot run: ${publishedText(cause)}`;
+      return aboutSchedule(name, new GraftError('INVALID_OPTION', text, { cause }));
+    }
+  }
+
+  #fail(active: ActiveSchedule, error: GraftError): void {
+    active.problem = error;
+    this.#deps.common.reporter.report(error);
+  }
+}
+
+type Settings = Pick<RegisteredSchedule, 'timetable' | 'policy'>;
