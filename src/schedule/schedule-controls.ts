@@ -66,9 +66,13 @@ export function scheduleControls(access: ScheduleAccess): ScheduleControls {
 
 /** See `Pool.trigger`. */
 export async function triggerRun(access: ScheduleAccess, name: string, options: TriggerOptions): Promise<Date> {
-  const signal = checkWaiting('trigger', options, TRIGGER_OPTIONS);
-  const command = options.scheduledAt === undefined ? 'trigger' : parseTime('scheduledAt', options.scheduledAt);
-  return scheduledAtOf(await send(access, name, command, { signal }));
+  try {
+    const signal = checkWaiting('trigger', options, TRIGGER_OPTIONS);
+    const command = options.scheduledAt === undefined ? 'trigger' : parseTime('scheduledAt', options.scheduledAt);
+    return scheduledAtOf(await send(access, name, command, { signal }));
+  } catch (error) {
+    throw aboutSchedule(name, error);
+  }
 }
 
 /** The history in the response to the command `status`. */
@@ -85,6 +89,6 @@ async function send(access: ScheduleAccess, ...args: Parameters<ScheduleAccess['
   try {
     return await access.send(...args);
   } catch (error) {
-    throw error === signal?.reason ? error : aboutSchedule(name, error);
+    throw aboutSchedule(name, error);
   }
 }

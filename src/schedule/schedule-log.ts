@@ -1,4 +1,4 @@
-import { fullCauseText, GraftError } from '../base/errors.js';
+import { aboutSchedule, fullCauseText, GraftError } from '../base/errors.js';
 import type { Term } from '../base/messages.js';
 import { describe } from '../base/names.js';
 import type { AttemptEvent } from '../base/node-events.js';
@@ -84,8 +84,7 @@ export class ScheduleLog {
   }
 
   report(error: GraftError): void {
-    // The cause may be an error about another schedule, which the job has triggered.
-    this.#options.reporter.report(Object.assign(error, { schedule: this.#options.name }));
+    this.#options.reporter.report(aboutSchedule(this.#options.name, error));
   }
 
   abandoned({ run, isTooLate }: AbandonedRun): void {

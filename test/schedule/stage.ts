@@ -1,5 +1,12 @@
 import type { GraftError } from '../../src/base/errors.js';
-import type { CronLike, ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from '../../src/index.js';
+import type {
+  AttemptEvent,
+  CronLike,
+  ScheduledJob,
+  ScheduledRun,
+  ScheduleOptions,
+  ScheduleStore,
+} from '../../src/index.js';
 import { Reporter } from '../../src/runtime/reporter.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { parseLead } from '../../src/runtime/work/lead-options.js';
@@ -34,7 +41,8 @@ export class MemoryStore implements ScheduleStore {
   readonly history: string[] = [];
 
   get record(): ScheduleRecord | undefined {
-    return this.text === undefined ? undefined : JSON.parse(this.text);
+    const stored = this.text === undefined ? undefined : JSON.parse(this.text);
+    return stored?.record ?? stored;
   }
 
   watch(): () => void {
@@ -50,6 +58,19 @@ export class MemoryStore implements ScheduleStore {
     this.text = record;
     this.history.push(record);
     return true;
+  }
+}
+
+/** Holds the records of any number of schedules. */
+export class MemoryStores implements ScheduleStore {
+  readonly texts = new Map<string, string>();
+
+  async read(name: string): Promise<string | undefined> {
+    return this.texts.get(name);
+  }
+
+  async replace(name: string, expected: string | undefined, record: string): Promise<boolean> {
+    return this.texts.get(name) === expected && !!this.texts.set(name, record);
   }
 }
 
@@ -82,6 +103,7 @@ export class Instance {
   readonly errors: GraftError[] = [];
   readonly warnings: string[] = [];
   readonly infos: string[] = [];
+  readonly attempts: AttemptEvent[] = [];
   readonly tasks: LeaderTasks;
   readonly schedules: Schedules;
   readonly #stage: Stage;
@@ -93,8 +115,9 @@ export class Instance {
       if (level === 'warn' && err === undefined) this.warnings.push(text);
       if (level === 'info') this.infos.push(text);
     };
-    const reporter = new Reporter({ clock, events: { asyncError: true }, name: 'test', writeLine });
+    const reporter = new Reporter({ clock, events: { asyncError: true, run: true }, name: 'test', writeLine });
     reporter.events.on('asyncError', (error) => this.errors.push(error));
+    reporter.events.on('run', (event) => this.attempts.push(event));
     this.#stage = stage;
     this.clock = clock;
     this.tasks = new LeaderTasks({
@@ -106,6 +129,7 @@ export class Instance {
       report: reporter.report,
     });
     this.schedules = new Schedules({
+      instance: `after-term-${stage.lastTerm}`,
       reporter,
       drainTimeoutMs: 5_000,
       store: stage.store,
@@ -134,6 +158,16 @@ export class Instance {
       (at) => (+at - EPOCH_MS) / 1_000,
       ({ code }) => code,
     );
+  }
+
+  /** Like {@link trigger}, for `pause`, `resume`, or the second to run the job for. */
+  command(what: string | number, options = {}): Promise<number | string> {
+    return this.trigger({ command: typeof what === 'number' ? String(EPOCH_MS + what * 1_000) : what, ...options });
+  }
+
+  /** The history as `second state attempt`. */
+  get history(): string[] {
+    return this.status.runs.map(({ atMs, state, attempt }) => `${(atMs - EPOCH_MS) / 1_000} ${state} ${attempt}`);
   }
 
   elect(): this {

@@ -79,6 +79,14 @@ test('the longest record has at most 2,048 characters', () => {
   const text = encodeScheduleRecord(record);
   expect(parseScheduleRecord(text)).toEqual(record);
   expect(text.length).toBeLessThanOrEqual(2_048);
+
+  const operated = {
+    ...{ ...record, earlierAttempts: 1_000, pausedMs: atMs },
+    ...{ queue: range(1, 11).map(() => atMs), pauses: range(1, 4).map(() => [atMs, atMs]) },
+  };
+  const longest = encodeScheduleRecord({ ...operated, runs: range(1, 20).map(() => record.last) });
+  expect(parseScheduleRecord(longest)).toEqual({ ...operated, error: expect.stringMatching(/^"+…$/) });
+  expect(longest.length).toBeLessThanOrEqual(2_048);
 });
 
 test('a record that a narrow column has cut blocks the schedule, with the width that it needs', async () => {

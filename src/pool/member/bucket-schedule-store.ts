@@ -30,7 +30,7 @@ interface KnownValue {
  *
  * A bucket can lose acknowledged writes, or be recreated. So every member that has a schedule remembers its newest
  * record, and any read that shows such a loss writes that record back. A record that is no longer watched is remembered until
- * somebody else writes it, since the shards of a group may move in the same failover.
+ * a later leader writes it, since the shards of a group may move in the same failover.
  */
 export class BucketScheduleStore implements WatchedScheduleStore {
   readonly #pool: string;
@@ -142,7 +142,7 @@ export class BucketScheduleStore implements WatchedScheduleStore {
         if (!this.#outdated.delete(name) || (observed !== undefined && observed === known)) return;
         // A request is repeated until it is answered, or the pool closes.
         const text = await this.read(name, { signal }).catch(() => known);
-        if (text !== known && !this.#watched.has(name)) this.#known.delete(name);
+        if (!this.#watched.has(name) && tokenOf(text) > tokenOf(known)) this.#known.delete(name);
       });
     }
     this.#isRefreshing = false;
@@ -213,4 +213,8 @@ export class BucketScheduleStore implements WatchedScheduleStore {
 
 function textOf(value: Uint8Array | undefined): string | undefined {
   return value && new TextDecoder().decode(value);
+}
+
+function tokenOf(text = ''): number {
+  return parseScheduleRecord(text)?.token ?? 0;
 }

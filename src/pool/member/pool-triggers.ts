@@ -53,7 +53,7 @@ export class PoolTriggers implements ScheduleAccess {
     { store, signal }: RemoveScheduleOptions,
   ): Promise<TriggerOutcome> {
     const { member, schedules, clock } = this.#deps;
-    this.#closed.signal.throwIfAborted();
+    if (this.#closed.signal.aborted) throw new GraftError('POOL_CLOSED', this.#closed.signal.reason.message);
     if (command === 'remove' && schedules.has(schedule)) throw stillScheduled(schedule);
     if (this.#pending.size >= MAX_PENDING) {
       throw new GraftError('BUSY', `${MAX_PENDING} requests to schedules are pending: wait for them to settle`);

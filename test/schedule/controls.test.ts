@@ -1,0 +1,107 @@
+// `schedules` of a pool on voters and of a replica, in simulated time.
+import { expect, test } from 'vitest';
+import { mapScheduleStore } from '../../src/replica/index.js';
+import { SimulatedMaps } from '../map/simulated-maps.js';
+import { PoolSim } from '../pool/pool-sim.js';
+import { EPOCH_MS, every, MemoryStores, secondOf } from './stage.js';
+
+async function startPool() {
+  const [sim, store, seconds, retired] = [new PoolSim(), new MemoryStores(), [] as number[], new AbortController()];
+  await sim.startVoters();
+  const job = (run) => seconds.push(secondOf(run)) === 1 && Promise.reject(new Error('down'));
+  for (const name of ['a', 'b']) {
+    const { pool } = await sim.join(name);
+    pool.schedule('report', every(10), job, { store, signal: retired.signal }).catch(() => undefined);
+  }
+  const until = (second: number) => sim.clock.advance(second * 1_000 - sim.clock.nowMs());
+  await until(15);
+  const follower = sim.members.find(({ pool }) => !pool.isLeader('report')).pool;
+  return { sim, store, seconds, retired, until, follower, job };
+}
+
+test('a member that does not lead sees the failure, and pauses, backfills and resumes', async () => {
+  const { sim, seconds, until, follower } = await startPool();
+  expect(await sim.run(follower.schedules.list())).toMatchObject([
+    { name: 'report', error: 'down', nextMs: EPOCH_MS + 20_000 },
+  ]);
+  await sim.run(follower.schedules.pause('report'));
+  await until(35);
+  expect(await sim.run(follower.trigger('report', { scheduledAt: '2024-01-01T01:00:30+01:00' }))).toEqual(
+    new Date(EPOCH_MS + 30_000),
+  );
+  await sim.run(follower.schedules.resume('report'));
+  await until(41);
+  expect(seconds).toEqual([10, 30, 40]);
+  expect(await sim.run(follower.schedules.runs('report'))).toMatchObject([
+    { state: 'finished' },
+    { isManual: true },
+    { error: 'down' },
+  ]);
+});
+
+test.each([
+  ['2024-01-01T00:00:05', /with its zone/],
+  ['2024-01-01', /with its zone/],
+  ['2023-02-30T00:00Z', /with its zone/],
+  [new Date(Number.NaN), /scheduledAt/],
+  [EPOCH_MS, /scheduledAt/],
+  ['2024-01-02T00:00Z', /in the future/],
+])('the time %j is refused', async (scheduledAt, message) => {
+  const { sim, follower } = await startPool();
+  await expect(sim.run(follower.trigger('report', { scheduledAt }))).rejects.toMatchObject({
+    ...{ code: 'INVALID_OPTION', schedule: 'report' },
+    message: expect.stringMatching(message),
+  });
+});
+
+test('a misspelled name fails at once, with the right one', async () => {
+  const { sim, follower } = await startPool();
+  for (const call of [follower.trigger.bind(follower), follower.schedules.pause, follower.schedules.runs]) {
+    await expect(sim.run(call('reprot'))).rejects.toMatchObject({
+      code: 'INVALID_OPTION',
+      message: expect.stringMatching(/did you mean report\?/),
+    });
+  }
+  expect(sim.clock.nowMs()).toBeLessThan(16_000);
+});
+
+test('a schedule is removed only once nobody has it, and then begins afresh, also if it was paused', async () => {
+  const { sim, store, seconds, retired, until, follower, job } = await startPool();
+  const { pool: admin } = await sim.join('admin');
+  await sim.run(admin.schedules.pause('report'));
+  await expect(sim.run(admin.schedules.remove('report', { store }))).rejects.toThrow(/still has it/);
+  retired.abort();
+  await until(20);
+  await expect(sim.run(admin.schedules.remove('report'))).rejects.toThrow(/pass its store/);
+  await expect(sim.run(admin.schedules.remove('other', { store }))).rejects.toThrow(/there is no schedule other/);
+  for (const _ of ['once', 'again']) await sim.run(admin.schedules.remove('report', { store }));
+  await until(55);
+  void follower.schedule('report', every(10), job, { store });
+  await until(61);
+  expect(seconds).toEqual([10, 60]);
+  expect(await sim.run(admin.schedules.runs('report'))).toHaveLength(1);
+});
+
+test('the leader of a replica has the same calls and the event, and a follower says who leads', async () => {
+  const world = new SimulatedMaps();
+  const maps = await world.start();
+  const events = [];
+  const calls = maps.map((map) => {
+    map.on('run', (event) => events.push(event));
+    return map.replica.schedule('report', every(10), () => undefined, { store: mapScheduleStore(map) });
+  });
+  await world.clock.advanceUntil(() => events.length === 1, 30_000);
+  const [leader, follower] = [true, false].map(
+    (leads) => maps.find(({ replica }) => replica.election.isLeader() === leads).replica,
+  );
+  await world.settled(leader.schedules.pause('report'));
+  await world.clock.advance(25_000);
+  await world.settled(leader.trigger('report', { scheduledAt: new Date(EPOCH_MS) }));
+  await world.clock.advance(1_000);
+  expect(events).toMatchObject([{ isManual: false }, { atMs: EPOCH_MS, isManual: true, instance: leader.election.id }]);
+  expect(await leader.schedules.list()).toMatchObject([{ pausedMs: expect.any(Number) }]);
+  expect(await leader.schedules.runs('report')).toHaveLength(2);
+  await expect(follower.schedules.resume('report')).rejects.toThrow(/call resume\(\) on the leader/);
+  await expect(leader.schedules.pause('reprot')).rejects.toThrow(/did you mean report/);
+  await world.settled(Promise.all([...maps.map((map) => map.close()), ...calls]));
+});

@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { rounds } from '../support/rounds.js';
+import { MUTANTS, playOperators } from './operator-world.js';
+import { range } from './stage.js';
+
+/** `SCHEDULE_SEEDS=1-20000` plays more. */
+const [first, last] = process.env['SCHEDULE_SEEDS']?.split('-').map(Number) ?? [1, rounds({ quick: 8, all: 100 })];
+
+test('with operators, crashes, deploys and lost writes, no run is lost, finished twice unasked or started in a pause', {
+  timeout: 0,
+}, async () => {
+  for (const seed of range(first, last)) expect.soft(await playOperators(seed), `seed ${seed}`).toEqual([]);
+});
+
+test.each(Object.entries(MUTANTS))('mutant: the harm shows if %s', async (mutant, harm) => {
+  let harms = '';
+  for (const seed of range(1, 40)) if (!harm.test(harms)) harms = (await playOperators(seed, mutant)).join();
+  expect(harms).toMatch(harm);
+});

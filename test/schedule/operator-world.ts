@@ -1,0 +1,326 @@
+// A seeded simulation of operators who trigger, pause and resume schedules, while leaders crash, are deployed and lose writes.
+// The schedulers, the group, the bucket's store and the callers' retries are the real ones. The bucket and the elections are not.
+import { GraftError } from '../../src/base/errors.js';
+import { BucketScheduleStore } from '../../src/pool/member/bucket-schedule-store.js';
+import { Reporter } from '../../src/runtime/reporter.js';
+import { timePassed } from '../../src/runtime/timeouts.js';
+import { parseLead } from '../../src/runtime/work/lead-options.js';
+import { LeaderTasks } from '../../src/runtime/work/leader-tasks.js';
+import { parseScheduleRecord } from '../../src/schedule/core/record-json.js';
+import { withoutLeader } from '../../src/schedule/direct-access.js';
+import { shardOf } from '../../src/schedule/group-list.js';
+import { triggerOnLeader } from '../../src/schedule/remote-trigger.js';
+import { Schedules } from '../../src/schedule/schedules.js';
+import { NodeClock } from '../../src/testing/clock/node-clock.js';
+import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
+import { seededRng } from '../../src/testing/random.js';
+import { EPOCH_MS, every, range } from './stage.js';
+
+const NAME = 'digest.acme';
+const KEY = `pool.schedules.${NAME}`;
+const INTERVAL_MS = 2_000;
+/** The most by which a clock is off. */
+const SKEW_MS = 300;
+const OPTIONS = { maxAttempts: 1_000, retries: 1_000, retryDelayMs: 300, timeoutMs: 1_500 };
+
+/** Each stands in for a missing rule. */
+export const MUTANTS = {
+  'the pause is not stored': /started in a pause/,
+  'past pauses are not stored': /was in a pause/,
+  'a pause skips the runs that were due before it': /was lost/,
+  'requested times are not stored': /request for .* was lost/,
+  'a start leaves its request in the queue': /finished twice/,
+  'lost writes are not restored': /started in a pause|finished twice/,
+  'a leader is not told of writes': /was lost/,
+  'a lost removal is not restored': /after the removal/,
+};
+
+/** @returns what has gone wrong. Odd seeds run the schedule as one of a group. */
+export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS): Promise<string[]> {
+  const [world, rng, harms] = [new SimulatedClock(), seededRng(seed), [] as string[]];
+  const upTo = (max: number) => Math.floor(rng.next() * max);
+  let isCalm = false;
+  const chance = (share: number) => !isCalm && rng.next() < share;
+  const now = () => EPOCH_MS + world.nowMs();
+
+  // ---- what the operators know, and what has happened
+  /** A pause is certain between the two inner times, and possible between the two outer ones. */
+  const pauses: { askedMs: number; sinceMs: number; untilMs: number; endedMs: number }[] = [];
+  const requests: { atMs: number; askedMs: number }[] = [];
+  /** How often each time was asked for, or may have been. */
+  const asks = new Map<number, number>();
+  let plainTriggers = 0;
+  const successes = new Map<number, number>();
+  const returns: { atMs: number; returnedMs: number }[] = [];
+
+  // ---- the bucket
+  const values = [{ revision: 0, text: undefined as string | undefined }];
+  const stores = new Map<BucketScheduleStore, NodeClock>();
+  let [revisions, isRestoring] = [0, false];
+  /** Operators wait while writes are being lost. */
+  let [isGated, callsInFlight] = [false, 0];
+
+  function checkWrite(text: string): void {
+    const [before, after] = [parseScheduleRecord(values.at(-1).text ?? ''), parseScheduleRecord(text)];
+    if (Buffer.byteLength(text) > 2_048) harms.push('the record is too long');
+    const { atMs, attempt, state, isManual } = after.last ?? {};
+    const isNew = before?.last?.state !== state || before?.last?.atMs !== atMs || before?.last?.attempt !== attempt;
+    if (!isNew || isRestoring) return;
+    if (state === 'running' && !isManual && pauses.some(({ sinceMs, untilMs }) => sinceMs < now() && now() < untilMs)) {
+      harms.push(`${atMs} was started in a pause`);
+    }
+    // An undone start brings back the run before it, which is no further success.
+    if (state !== 'finished' || before?.last?.atMs !== atMs || attempt < before.last.attempt) return;
+    successes.set(atMs, (successes.get(atMs) ?? 0) + 1);
+  }
+
+  function mutated(text: string): string {
+    const { needs, record = JSON.parse(text) } = JSON.parse(text);
+    if (mutant === 'the pause is not stored') record.pausedMs = undefined;
+    else if (mutant === 'past pauses are not stored') record.pauses = undefined;
+    else if (mutant === 'requested times are not stored') record.queue = undefined;
+    else if (mutant === 'a pause skips the runs that were due before it')
+      record.afterMs = record.pauses?.[0][1] ?? record.afterMs;
+    else if (mutant === 'a start leaves its request in the queue' && record.last?.isManual && record.last.attempt < 4) {
+      record.queue = [record.last.atMs];
+    } else return text;
+    return JSON.stringify(needs === undefined ? record : { needs, record });
+  }
+
+  /** A request takes effect even if its sender has died. Some are very late, and some are lost, or their responses are. */
+  function connect(clock: NodeClock): BucketScheduleStore {
+    let requestCount = 0;
+    const store = new BucketScheduleStore('pool', clock, () => ++requestCount);
+    const send = (request: number, apply: () => object) => {
+      if (!clock.isRunning || chance(0.02)) return;
+      world.setTimer(chance(0.01) ? upTo(6_000) : upTo(30), () => {
+        const reply = apply();
+        if (!chance(0.03)) clock.setTimer(upTo(30), () => store.receive(request, reply));
+      });
+    };
+    store.use({
+      keys: async () => [NAME],
+      read: (request) =>
+        send(request, () => {
+          const { revision, text } = values.at(-1);
+          return { kind: 'entry', revision, value: text && Buffer.from(text) };
+        }),
+      write: (request, { expected, value }) =>
+        send(request, () => {
+          if (expected !== values.at(-1).revision) return { kind: 'refused' };
+          const text = mutated(Buffer.from(value).toString());
+          checkWrite(text);
+          values.push({ revision: ++revisions, text });
+          for (const [other, its] of mutant === 'a leader is not told of writes' ? [] : stores) {
+            its.setTimer(upTo(100), () => other.refresh(KEY, Buffer.from(text)));
+          }
+          return { kind: 'written', revision: revisions };
+        }),
+    });
+    return store;
+  }
+
+  /** As in a failover of the database, which ends all leases. The members have had the time to read what it loses. */
+  async function loseWrites(count: number, isRestored: boolean): Promise<void> {
+    const wasCalm = isCalm;
+    [isCalm, isGated] = [true, true];
+    await world.advanceUntil(() => callsInFlight === 0, 60_000);
+    await world.advance(9_000);
+    const { text } = values[Math.max(1, values.length - 1 - count)];
+    // With a higher version, the earlier state passes for a later one.
+    values.push({ revision: ++revisions, text: isRestored ? text : text.replace(/"version":/, '$&99') });
+    isRestoring = true;
+    for (const store of stores.keys()) store.refreshAll();
+    await world.advance(3_000);
+    [isCalm, isGated, isRestoring] = [wasCalm, false, false];
+  }
+
+  // ---- the members
+  const members: ReturnType<typeof start>[] = [];
+  let lastTerm = 0;
+
+  function start(hasSchedule = true) {
+    const clock = new NodeClock(world, { wallOffsetMs: upTo(2 * SKEW_MS) - SKEW_MS });
+    const store = connect(clock);
+    stores.set(store, clock);
+    const reporter = new Reporter({ clock, events: { asyncError: true, run: true }, writeLine: () => undefined });
+    reporter.events.on('asyncError', ({ code, message }) => code === 'RUN_SKIPPED' && harms.push(message));
+    const tasks = new LeaderTasks({
+      ...{ timers: clock, nowMs: () => clock.nowMs(), drainTimeoutMs: 1_000, report: reporter.report },
+      ...{ isLeader: (term) => term === member.term, changed: async () => undefined },
+    });
+    const lead = (work, options) => tasks.run(work, member.term, parseLead(work, options));
+    const schedules = new Schedules({
+      instance: 'm',
+      reporter,
+      drainTimeoutMs: 1_000,
+      store,
+      lead: (_name, ...args) => lead(...args),
+    });
+    const member = {
+      ...{ clock, store, schedules, term: undefined as number | undefined },
+      elect() {
+        member.term = ++lastTerm;
+        tasks.renew();
+        tasks.begin(member.term);
+      },
+      loseLease() {
+        member.term = undefined;
+        tasks.abort('the lease has expired');
+      },
+      kill() {
+        member.term = undefined;
+        clock.kill();
+        stores.delete(store);
+      },
+      async handOver() {
+        let isDrained = false;
+        void tasks.drain().then(() => (isDrained = true));
+        await world.advanceUntil(() => isDrained, 8_000);
+        member.loseLease();
+      },
+    };
+    const job = async (run) => {
+      if (chance(0.1)) throw new Error('the mail server is down');
+      await (chance(0.03) ? run.sleep(60_000) : timePassed(clock, upTo(400)));
+      returns.push({ atMs: +run.scheduledAt, returnedMs: now() });
+    };
+    if (!hasSchedule) return member;
+    if (seed % 2 === 0) void schedules.run({ name: NAME, pattern: every(INTERVAL_MS / 1_000), job, options: OPTIONS });
+    else {
+      void schedules.runGroup({
+        group: { name: 'digest', schedules: [{ id: 'acme', pattern: '*/2 * * * * *' }] },
+        ...{ job, options: OPTIONS, trackerFor: () => async (call) => void (await call()) },
+        lead: (_shards, work, options) =>
+          lead((leadership) => work({ ...leadership, shard: shardOf('acme') }), options),
+      });
+    }
+    return member;
+  }
+
+  const leader = () => members.find(({ term }) => term !== undefined);
+
+  // ---- the operators
+  const admin = start(false);
+  let calls = 0;
+
+  /** Half of the calls overlook the leader, and write past it. Resolves with `undefined` if nothing was recorded. */
+  async function call(command): Promise<number | 'unknown' | undefined> {
+    const { clock, store } = admin;
+    while (isGated) await timePassed(world, 100);
+    callsInFlight += 1;
+    const request = {
+      schedule: NAME,
+      id: `call-${++calls}`,
+      command,
+      clock,
+      timeoutMs: 30_000,
+      signal: new AbortController().signal,
+    };
+    const route = {
+      async findLeader() {
+        if (leader() === undefined || chance(0.5)) throw new GraftError('NO_LEADER', 'nobody leads');
+        return leader();
+      },
+      async send({ schedules }, sent) {
+        const lost = timePassed(clock, 2_000).then(() => Promise.reject(new GraftError('OUTCOME_UNKNOWN', 'silence')));
+        return await Promise.race([schedules.serve(NAME, sent), lost]);
+      },
+      withoutLeader: (error) => withoutLeader({ bucket: store, names: () => [NAME] }, request, error),
+    };
+    return await triggerOnLeader(route, request)
+      .finally(() => (callsInFlight -= 1))
+      .then(
+        ({ scheduledAtMs }) => scheduledAtMs,
+        ({ code }) => (code === 'OUTCOME_UNKNOWN' ? 'unknown' : undefined),
+      );
+  }
+
+  const untilConfirmed = async (command: string) => {
+    while (typeof (await call(command)) !== 'number') await timePassed(world, 100);
+  };
+
+  let isOver = false;
+  async function pauseAndResume(): Promise<void> {
+    while (!isOver) {
+      await timePassed(world, upTo(12_000));
+      const pause = { askedMs: now(), sinceMs: Infinity, untilMs: Infinity, endedMs: Infinity };
+      pauses.push(pause);
+      await untilConfirmed('pause');
+      pause.sinceMs = now();
+      await timePassed(world, upTo(10_000));
+      pause.untilMs = now();
+      await untilConfirmed('resume');
+      pause.endedMs = now();
+      // More pauses than this within one backlog are merged.
+      while (parseScheduleRecord(values.at(-1).text)?.pauses?.length >= 3) await timePassed(world, 1_000);
+    }
+  }
+
+  async function trigger(): Promise<void> {
+    while (!isOver) {
+      await timePassed(world, upTo(8_000));
+      const [askedMs, atMs] = [now(), chance(0.3) ? 'trigger' : now() - (now() % INTERVAL_MS) - upTo(10) * INTERVAL_MS];
+      const result = await call(atMs);
+      const askedFor = typeof result === 'number' ? result : atMs;
+      if (typeof result === 'number') requests.push({ atMs: result, askedMs });
+      if (result !== undefined && askedFor === 'trigger') plainTriggers += 1;
+      else if (result !== undefined) asks.set(askedFor, (asks.get(askedFor) ?? 0) + 1);
+    }
+  }
+
+  // ---- the faults
+  members.push(start(), start());
+  members[0].elect();
+  await world.advanceUntil(() => returns.length > 0, 60_000);
+  const firstMs = returns[0].atMs;
+  let operators = 2;
+  for (const operate of [pauseAndResume, trigger]) void operate().then(() => (operators -= 1));
+  for (const _ of range(1, 20)) {
+    await world.advance(upTo(8_000));
+    const [former, kind] = [leader(), rng.next()];
+    if (kind < 0.4) await former.handOver();
+    if (kind >= 0.7) former.loseLease();
+    else {
+      former.kill();
+      members.splice(members.indexOf(former), 1, start());
+    }
+    // Sometimes nobody leads for a while.
+    await world.advance(chance(0.2) ? upTo(15_000) : upTo(1_500));
+    if (kind > 0.85) await loseWrites(2 + upTo(5), mutant !== 'lost writes are not restored');
+    members[upTo(2)].elect();
+  }
+  [isOver, isCalm] = [true, true];
+  await world.advanceUntil(() => operators === 0, 900_000);
+  const endMs = now();
+  await world
+    .advanceUntil(() => returns.some(({ atMs }) => atMs > endMs + 30 * INTERVAL_MS), 900_000)
+    .catch(() => undefined);
+
+  // ---- the verdict
+  for (let atMs = firstMs; atMs <= endMs; atMs += INTERVAL_MS) {
+    const [times, asked] = [returns.filter((each) => each.atMs === atMs).length, (asks.get(atMs) ?? 0) + plainTriggers];
+    const mayBePaused = pauses.some(({ askedMs, endedMs }) => askedMs - SKEW_MS <= atMs && atMs <= endedMs + SKEW_MS);
+    const isPaused = pauses.some(({ sinceMs, untilMs }) => sinceMs + SKEW_MS < atMs && atMs < untilMs - SKEW_MS);
+    if (times === 0 && !mayBePaused) harms.push(`${atMs} was lost`);
+    if (times > 0 && isPaused && asked === 0) harms.push(`${atMs} was in a pause, and has run`);
+    if ((successes.get(atMs) ?? 0) > 1 + asked) harms.push(`${atMs} was finished twice`);
+  }
+  for (const { atMs, askedMs } of requests) {
+    const isServed = returns.some((each) => each.atMs === atMs && each.returnedMs >= askedMs);
+    if (!isServed) harms.push(`the request for ${atMs} was lost`);
+  }
+  if (pauses.length < 3 || requests.length < 3) harms.push('the operators were idle');
+
+  // ---- the schedule is retired and removed, and returns later
+  for (const member of members.splice(0)) member.kill();
+  await world.advance(7_000);
+  await Promise.all([untilConfirmed('remove'), world.advance(1_000)]);
+  await loseWrites(1, mutant !== 'a lost removal is not restored');
+  const [backMs, count] = [now(), returns.length];
+  members.push(start());
+  members[0].elect();
+  await world.advanceUntil(() => returns.length > count, 60_000);
+  if (returns.at(-1).atMs < backMs - SKEW_MS) harms.push('a run was made up after the removal');
+  return harms;
+}

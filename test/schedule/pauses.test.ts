@@ -1,0 +1,98 @@
+// What a pause stops, and what it skips.
+import { expect, test } from 'vitest';
+import { EPOCH_MS, every, Stage } from './stage.js';
+
+const fail = () => Promise.reject(new Error('down'));
+
+async function pausedAt(second: number, options = {}) {
+  const stage = new Stage();
+  const one = stage.start({ pattern: every(100), ...options }).elect();
+  await stage.until(second);
+  await one.command('pause');
+  return { stage, one };
+}
+
+test('a pause lasts through a failover, and its times are neither made up nor recorded', async () => {
+  const { stage, one } = await pausedAt(150);
+  one.kill();
+  const two = stage.start({ pattern: every(100) }).elect();
+  await stage.until(450);
+  expect(two.status).toMatchObject({ pausedMs: EPOCH_MS + 150_000, nextMs: undefined, overdueMs: undefined });
+  await two.command('resume');
+  await stage.until(451);
+  expect(two.status).toMatchObject({ pausedMs: undefined, nextMs: EPOCH_MS + 500_000, lastSkipMs: undefined });
+  await stage.until(501);
+  expect([two.history, two.codes]).toEqual([['500 finished 1', '100 finished 1'], []]);
+  expect(two.infos.slice(1)).toEqual(['test: schedule report is paused', 'test: schedule report is resumed']);
+});
+
+test('a running job finishes, and a trigger still works', async () => {
+  const { stage, one } = await pausedAt(101, { job: (_run, it) => it.work(10_000) });
+  await stage.until(250);
+  expect([await one.trigger(), await one.command(200)]).toEqual([250, 200]);
+  await stage.until(400);
+  expect(one.history.toSorted()).toEqual(['100 finished 1', '200 finished 1', '250 finished 1']);
+});
+
+test('a retry waits for the end of the pause', async () => {
+  const { stage, one } = await pausedAt(101, { retries: 1, job: ({ attempt }) => attempt === 1 && fail() });
+  await stage.until(250);
+  expect(stage.started).toEqual([100]);
+  await one.command('resume');
+  await stage.until(260);
+  expect(one.history).toEqual(['100 finished 2']);
+});
+
+test('an interrupted run waits too. A trigger repeats it, and a request that would wait behind it is refused', async () => {
+  const { stage, one } = await pausedAt(101, { job: (_run, it) => it.work(10_000) });
+  one.kill();
+  const two = stage.start({ pattern: every(100) }).elect();
+  await stage.until(250);
+  expect([stage.started, await two.command(50), await two.trigger()]).toEqual([[100], 'BUSY', 100]);
+  await stage.until(251);
+  expect(two.history).toEqual(['100 finished 2']);
+});
+
+test.each([
+  ['all', [100, 200, 300, 600, 900]],
+  ['latest', [100, 600, 900]],
+])("with missed: '%s', runs that were due before and between two pauses are made up", async (missed, started) => {
+  const { stage, one } = await pausedAt(350, {
+    missed,
+    job: (run, it) => +run.scheduledAt === EPOCH_MS + 100_000 && it.work(760_000),
+  });
+  for (const [second, what] of [
+    [550, 'resume'],
+    [650, 'pause'],
+    [850, 'resume'],
+  ] as const) {
+    await stage.until(second);
+    await one.command(what);
+  }
+  await stage.until(901);
+  expect(stage.started).toEqual(started);
+  expect(stage.store.text).not.toMatch(/pauses|needs/);
+});
+
+test('a pause that is sent again after a resumption changes nothing', async () => {
+  const { stage, one } = await pausedAt(50);
+  await one.command('pause', { id: 'x' });
+  await one.command('resume');
+  one.kill();
+  const two = stage.start({ pattern: every(100) }).elect();
+  await stage.until(60);
+  await two.command('pause', { id: 'x' });
+  await stage.until(101);
+  expect(stage.started).toEqual([100]);
+});
+
+test('a pattern that changes during a pause makes up nothing', async () => {
+  const { stage, one } = await pausedAt(150);
+  one.kill();
+  await stage.until(300);
+  const two = stage.start({ pattern: every(10) }).elect();
+  await stage.until(405);
+  await two.command('resume');
+  await stage.until(411);
+  expect([stage.started, two.codes]).toEqual([[100, 410], []]);
+});

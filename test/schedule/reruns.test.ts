@@ -1,0 +1,95 @@
+// A run that is started again on request, under its own time.
+import { expect, test } from 'vitest';
+import { every, range, Stage, secondOf } from './stage.js';
+
+const fail = () => Promise.reject(new Error('down'));
+
+async function leading(options = {}, second = 150) {
+  const stage = new Stage();
+  const one = stage.start({ pattern: every(100), ...options }).elect();
+  await stage.until(second);
+  return { stage, one };
+}
+
+test('a trigger after the last retry runs that run again, as its next attempt', async () => {
+  const calls = [];
+  const job = (run) => calls.push([secondOf(run), run.attempt, run.isManual]) < 3 && fail();
+  const { stage, one } = await leading({ retries: 1, job });
+  expect(await one.trigger()).toBe(100);
+  await stage.until(201);
+  expect(calls).toEqual([
+    [100, 1, false],
+    [100, 2, false],
+    [100, 3, true],
+    [200, 1, false],
+  ]);
+});
+
+test('a rerun has all its retries again', async () => {
+  const { stage, one } = await leading({ retries: 2, retryDelayMs: 1_000, job: fail });
+  await one.trigger();
+  await stage.until(190);
+  expect(one.history).toEqual(['100 failed 6']);
+});
+
+test('the attempts before a rerun do not count toward maxAttempts', async () => {
+  const job = ({ attempt }, it) => (attempt <= 4 ? fail() : it.work(5_000));
+  const { stage, one } = await leading({ retries: 3, retryDelayMs: 1_000, maxAttempts: 2, job });
+  await one.trigger();
+  await stage.until(151);
+  one.kill();
+  const two = stage.start({ pattern: every(100), maxAttempts: 2 }).elect();
+  await stage.until(160);
+  expect(two.history).toEqual(['100 finished 6']);
+});
+
+test('a rerun that is older than catchUpMs is still repeated after a crash', async () => {
+  const options = { pattern: every(100), catchUpMs: 20_000 };
+  const { stage, one } = await leading({
+    ...options,
+    job: ({ attempt }, it) => (attempt > 1 ? it.work(5_000) : fail()),
+  });
+  await one.trigger();
+  await stage.until(151);
+  one.kill();
+  const two = stage.start(options).elect();
+  await stage.until(160);
+  expect(two.history).toEqual(['100 finished 3']);
+});
+
+test.each([
+  ['is run again', { catchUpMs: 10_000 }, 100],
+  ["is left alone with interrupted: 'skip'", { interrupted: 'skip' }, 160],
+])('an abandoned run %s', async (_what, options, second) => {
+  const { stage, one } = await leading({ ...options, job: (_run, it) => it.work(5_000) }, 101);
+  one.kill();
+  await stage.until(150);
+  const two = stage.start({ pattern: every(100), ...options }).elect();
+  await stage.until(160);
+  expect([two.status.last.state, await two.trigger()]).toEqual(['abandoned', second]);
+});
+
+test('requests for different times run one by one, survive a kill, and leave the regular runs alone', async () => {
+  const { stage, one } = await leading({ job: (_run, it) => it.work(10_000) }, 101);
+  expect(await Promise.all([one.command(30), one.command(20), one.command(30), one.trigger()])).toEqual([
+    30, 20, 30, 101,
+  ]);
+  one.kill();
+  stage.start({ pattern: every(100) }).elect();
+  await stage.until(201);
+  expect(stage.started).toEqual([100, 100, 30, 20, 101, 200]);
+});
+
+test('an older failure is run again as its next attempt, and is then no failure any more', async () => {
+  const { stage, one } = await leading({ job: (run) => secondOf(run) === 100 && !run.isManual && fail() }, 350);
+  expect(one.history).toEqual(['300 finished 1', '200 finished 1', '100 failed 1']);
+  await one.command(100);
+  await stage.until(351);
+  expect(one.history).toEqual(['100 finished 2', '300 finished 1', '200 finished 1']);
+});
+
+test('a time in the future and an eleventh request are refused, and the others are not', async () => {
+  const { one } = await leading({ job: (_run, it) => it.work(10_000) }, 101);
+  const results = await Promise.all([102, ...range(1, 11)].map((second) => one.command(second)));
+  expect(results).toEqual(['INVALID_OPTION', ...range(1, 10), 'BUSY']);
+});
