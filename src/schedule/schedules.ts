@@ -39,8 +39,8 @@ import { type RegisteredSchedule, Scheduler } from './scheduler.js';
 
 /** A member's report lists all its schedules in one NATS message. */
 export const MAX_SCHEDULES = 500;
-export const DEFAULT_CONCURRENCY = 10;
-export const DEFAULT_GROUP_TIMEOUT_MS = 900_000;
+const DEFAULT_CONCURRENCY = 10;
+const DEFAULT_GROUP_TIMEOUT_MS = 900_000;
 
 /** The node or pool that a schedule runs on. */
 export interface ScheduleOwner {

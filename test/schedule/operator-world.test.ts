@@ -17,3 +17,10 @@ test.each(Object.entries(MUTANTS))('mutant: the harm shows if %s', async (mutant
   for (const seed of range(1, 40)) if (!harm.test(harms)) harms = (await playOperators(seed, mutant)).join();
   expect(harms).toMatch(harm);
 });
+
+test.each([
+  ['the writes after an undone start', 251],
+  ["the last write of a shard's former owner, whose response was lost too", 1599],
+])('members restore %s', async (_what, seed) => {
+  expect(await playOperators(seed)).toEqual([]);
+});

@@ -39,6 +39,8 @@ export class BucketScheduleStore implements WatchedScheduleStore {
   readonly #pending = new Map<number, (reply: BucketReply) => void>();
   /** The latest value of each schedule, whose revision a write has to name. */
   readonly #known = new Map<string, KnownValue>();
+  /** The last record that this member has tried to write. */
+  readonly #sent = new Map<string, string>();
   readonly #watched = new Map<string, (text: string | undefined) => void>();
   /** The schedules whose record is to be read again, unless it is known to be the observed value by then. */
   readonly #outdated = new Map<string, Uint8Array | undefined>();
@@ -122,6 +124,7 @@ export class BucketScheduleStore implements WatchedScheduleStore {
   async replace(name: string, expected: string | undefined, record: string, waiting: Waiting): Promise<boolean> {
     const known = this.#known.get(name);
     if (known === undefined || known.text !== expected) return false;
+    this.#sent.set(name, record);
     return await this.#write(name, known.revision, record, waiting);
   }
 
@@ -142,7 +145,7 @@ export class BucketScheduleStore implements WatchedScheduleStore {
         if (!this.#outdated.delete(name) || (observed !== undefined && observed === known)) return;
         // A request is repeated until it is answered, or the pool closes.
         const text = await this.read(name, { signal }).catch(() => known);
-        if (!this.#watched.has(name) && tokenOf(text) > tokenOf(known)) this.#known.delete(name);
+        if (!this.#watched.has(name) && tokenOf(text) > tokenOf(this.#sent.get(name))) this.#forget(name);
       });
     }
     this.#isRefreshing = false;
@@ -152,7 +155,12 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     this.#known.set(name, value);
     this.#watched.get(name)?.(value.text);
     if (this.#known.size <= MAX_KNOWN) return;
-    this.#known.delete(this.#known.keys().find((each) => !this.#watched.has(each)) ?? '');
+    this.#forget(this.#known.keys().find((each) => !this.#watched.has(each)) ?? '');
+  }
+
+  #forget(name: string): void {
+    this.#known.delete(name);
+    this.#sent.delete(name);
   }
 
   /** A key that is missing from the same bucket was deleted. The id is read now, since the rules notice a new one later. */

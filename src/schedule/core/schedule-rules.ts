@@ -191,10 +191,13 @@ function withCursor(
  * Whether `stored` is an earlier state of `newest`, so that the store has lost the writes in between.
  *
  * A record that follows an operator's deletion also has a lower version, but it begins at the date of its creation. That
- * is after the `afterMs` of the deleted one, unless that one was ahead of the clock.
+ * is after the `afterMs` of the deleted one, unless that one was ahead of the clock. An undone start sets `afterMs`
+ * back, so a success that is not later than that of `newest` also shows that the record is the same.
  */
 export function isRolledBack(stored: ScheduleRecord, newest: ScheduleRecord, wallMs: number): boolean {
   const hasEarlierToken = stored.token <= newest.token || isRemoved(newest);
-  const isEarlier = stored.version < newest.version && hasEarlierToken && stored.afterMs <= newest.afterMs;
+  const isSameRecord =
+    stored.afterMs <= newest.afterMs || (stored.lastSuccessMs ?? Infinity) <= (newest.lastSuccessMs ?? 0);
+  const isEarlier = stored.version < newest.version && hasEarlierToken && isSameRecord;
   return isEarlier && newest.afterMs <= wallMs + MAX_SKEW_MS;
 }
