@@ -97,7 +97,9 @@ function stateOf(schedule: ScheduleStatus): StateView {
   const { pausedMs, counts } = schedule;
   if (counts !== undefined) return groupStateOf(counts);
   if (pausedMs === undefined) return runningStateOf(schedule);
-  const text = `paused for ${elapsed(Math.max(0, Date.now() - pausedMs))}`;
+  // In whole minutes, so that a page or a terminal that shows it does not change every second.
+  const minutes = Math.floor((Date.now() - pausedMs) / 60_000);
+  const text = `paused for ${minutes < 1 ? 'under a minute' : elapsed(minutes * 60_000)}`;
   if (scheduleFinding(schedule) === undefined) return { tone: 'warn', text };
   return { tone: 'bad', text: `${runningStateOf({ ...schedule, retryAtMs: undefined }).text}, ${text}` };
 }

@@ -1,8 +1,9 @@
 // The health verdict reports each fault once, at its cause (docs/internals/status.md).
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { verdictMessages } from '../../../src/base/verdict.js';
 import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js';
 import { PoolChanges } from '../../../src/cli/text/pool-changes.js';
+import { changesBetween } from '../../../src/client/cluster-status.js';
 import { clusterVerdict } from '../../../src/client/cluster-verdict.js';
 import { STALL_MS, StallWatch } from '../../../src/client/problems.js';
 import { overviewOf } from '../../../src/pool/client/pool-overview.js';
@@ -135,4 +136,21 @@ test('graft watch reports an overdue schedule once, however late it gets', () =>
   changes.take(poolOf([nightly(running)]));
   const take = (overdueMs) => changes.take(poolOf([nightly(running, { overdueMs })], { report: '' }));
   expect([take(60_000), take(120_000)]).toEqual([[expect.stringMatching(/^! schedule report is overdue/)], []]);
+});
+
+test('a pause is healthy, its age is shown in minutes, and graft watch does not report that it grows', () => {
+  const now = vi.spyOn(Date, 'now').mockReturnValue(RUN_MS);
+  onTestFinished(() => now.mockRestore());
+  const schedules = [nightly({}, { pausedMs: RUN_MS, nextMs: undefined })];
+  const cluster = () => replicasOf([...'abc'], { more: () => ({ schedules }) });
+  const [changes, before] = [new PoolChanges({ summarises: true }), cluster()];
+  changes.take(poolOf(schedules));
+  const texts = [1, 59, 61, 119, 90_000].map((seconds) => {
+    now.mockReturnValue(RUN_MS + seconds * 1_000);
+    expect([changes.take(poolOf(schedules)), changesBetween(before, cluster())]).toEqual([[], []]);
+    const { snapshot } = new PoolObservation(poolOf(schedules), 0);
+    expect(snapshot).toMatchObject({ headline: { tone: 'good' }, troubles: [] });
+    return snapshot.schedules[0].state.text.replace('paused for ', '');
+  });
+  expect(texts).toEqual(['under a minute', 'under a minute', '1m', '1m', '1d 1h']);
 });

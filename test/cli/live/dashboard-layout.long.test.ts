@@ -4,7 +4,7 @@ import { readAssets } from '../../../src/cli/dashboard/assets.js';
 import { DashboardServer } from '../../../src/cli/dashboard/dashboard-server.js';
 import { Observation } from '../../../src/cli/dashboard/observation.js';
 import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js';
-import { nightly, poolOf, replicasOf } from '../health/deployments.js';
+import { nightly, poolOf, RUN_MS, replicasOf } from '../health/deployments.js';
 import { TestBrowser } from './browser.js';
 
 let browser: TestBrowser;
@@ -90,19 +90,80 @@ test('a term of 13 digits is readable in the ring, and breaks no word of the nod
   expect(await visit.page.locator('.caption').textContent()).toBe(`term ${term}`);
 });
 
+function withSchedules(page: string, schedules) {
+  return page === 'pool'
+    ? new PoolObservation(poolOf(schedules), 0).snapshot
+    : snapshotOf(replicasOf([...'abc'], { more: () => ({ schedules }) }));
+}
+
 test.each(['cluster', 'pool'])('the page of a %s shows a schedule and its error, also on a phone', async (page) => {
   const schedules = [nightly({ state: 'failed', isManual: true }, { error: `<i>${'smtp'.repeat(40)}</i>` })];
   await using server = await serve(page);
   await using visit = await browser.visit(server.url, { viewport: { width: 320, height: 640 } });
-  server.publish(
-    page === 'pool'
-      ? new PoolObservation(poolOf(schedules), 0).snapshot
-      : snapshotOf(replicasOf([...'abc'], { more: () => ({ schedules }) })),
-  );
+  server.publish(withSchedules(page, schedules));
   await visit.page.locator('#schedules li').waitFor();
   expect(await visit.page.locator('#schedules').innerText()).toMatch(
     /failed, manual\s+Last success\s+2026-03-01T03:00:04Z\s+Next run\s+2026-03-03T03:00:00Z\s+Last error: <i>smtp/,
   );
+  expect([await visit.overflowPx(), await visit.faintTexts(), visit.complaints]).toEqual([0, [], []]);
+});
+
+const FINISHED = {
+  atMs: RUN_MS,
+  attempt: 1,
+  state: 'finished',
+  startMs: RUN_MS,
+  durationMs: 65_000,
+  instance: 'web-1',
+};
+const FAILED = { atMs: RUN_MS - 86_400_000, attempt: 3, state: 'failed', error: `<img src=x>${'smtp'.repeat(17)}` };
+
+test.each(['cluster', 'pool'])('the page of a %s shows the pause and the runs, which stay open', async (page) => {
+  await using server = await serve(page);
+  await using visit = await browser.visit(server.url, { viewport: { width: 320, height: 640 } });
+  const publish = (more) => server.publish(withSchedules(page, [nightly({}, more)]));
+  const runs = visit.page.locator('#schedules details li');
+  publish({ runs: [FAILED], pausedMs: Date.now() - 26 * 3_600_000, nextMs: undefined });
+  await visit.page.getByText('paused for 1d 2h').waitFor();
+  expect(await runs.isVisible()).toBe(false);
+  await visit.page.getByLabel('Runs of report').press('Enter');
+  const failed = await runs.elementHandle();
+
+  publish({ runs: [FINISHED, FAILED] });
+  await runs.nth(1).waitFor();
+  expect(await runs.allInnerTexts()).toEqual([
+    '2026-03-02T03:00:00Z finished\nattempt 1, started 2026-03-02T03:00:00Z, took 1m 5s, on web-1',
+    `2026-03-01T03:00:00Z failed\nattempt 3\n${FAILED.error}`,
+  ]);
+  expect(await failed.isVisible()).toBe(true);
+  expect(await visit.page.locator('summary:focus').count()).toBe(1);
+  expect(await visit.page.locator(':is([aria-live], [role=status]) #schedules').count()).toBe(0);
+  expect([await visit.overflowPx(), await visit.faintTexts(), visit.complaints]).toEqual([0, [], []]);
+
+  publish({ runs: undefined });
+  await visit.page.getByText('graft schedules runs report').waitFor();
+});
+
+test('a group has a summary, which the schedules that fail or are paused follow', async () => {
+  const tenant = (id: string, run, more) => nightly(run, { name: `digest.${id}`, group: 'digest', ...more });
+  const shard = (index: number, counts, named) => ({
+    ...{ name: `digest-schedules.${index}`, pattern: '', timezone: '', group: 'digest', nextMs: RUN_MS, named },
+    counts: { schedules: 300, failing: 0, paused: 0, waiting: 0, ...counts },
+  });
+  const shards = [
+    shard(0, { paused: 1 }, [tenant('zeta', {}, { pausedMs: Date.now() - 2 * 3_600_000, nextMs: undefined })]),
+    shard(1, { failing: 1 }, [tenant('acme', { state: 'failed' }, { error: 'SMTP 451' })]),
+  ];
+  await using server = await serve('pool');
+  await using visit = await browser.visit(server.url, { viewport: { width: 320, height: 640 } });
+  server.publish(withSchedules('pool', shards));
+  await visit.page.locator('.schedule-title').first().waitFor();
+  expect(await visit.page.locator('.schedule-title').allTextContents()).toEqual([
+    'digest a group of 600 1 failing, 1 paused',
+    'digest.acme 0 3 * * * (UTC) failed',
+    'digest.zeta 0 3 * * * (UTC) paused for 2h',
+  ]);
+  expect(await visit.page.locator('#schedules summary:visible').count()).toBe(2);
   expect([await visit.overflowPx(), await visit.faintTexts(), visit.complaints]).toEqual([0, [], []]);
 });
 
