@@ -196,3 +196,11 @@ groups:
         annotations:
           summary: 'No run of schedule {{ $labels.schedule }} in cluster {{ $labels.cluster }} can start'
           description: 'SCHEDULE_BLOCKED in the log of its leader says what to do.'
+
+      - alert: GraftSchedulePaused
+        expr: time() - max by (namespace, cluster, schedule) (last_over_time(graft_schedule_paused_timestamp_seconds[5m])) > 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Schedule {{ $labels.schedule }} in cluster {{ $labels.cluster }} has been paused for {{ $value | humanizeDuration }}'
+          description: 'Its runs are skipped until `graft schedules resume`. See docs/operations/health.md, "Schedules".'

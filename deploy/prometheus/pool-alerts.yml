@@ -196,3 +196,21 @@ groups:
         annotations:
           summary: 'No run of schedule {{ $labels.schedule }} in pool {{ $labels.pool }} can start'
           description: 'SCHEDULE_BLOCKED in the log of its leader says what to do.'
+
+      - alert: GraftPoolSchedulePaused
+        expr: time() - max by (namespace, pool, schedule) (last_over_time(graft_pool_schedule_paused_timestamp_seconds[5m])) > 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Schedule {{ $labels.schedule }} in pool {{ $labels.pool }} has been paused for {{ $value | humanizeDuration }}'
+          description: 'Its runs are skipped until `graft schedules resume`. See docs/operations/health.md, "Schedules".'
+
+      # The alerts above see only the few schedules that each shard of a group names. This count also has those that are being retried.
+      - alert: GraftPoolScheduleGroupFailing
+        expr: max by (namespace, pool, group) (max_over_time(graft_pool_schedule_group_failing[5m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Schedules of group {{ $labels.group }} in pool {{ $labels.pool }} keep failing'
+          description: '`graft schedules list` shows them. See docs/operations/health.md, "Schedules".'

@@ -111,6 +111,23 @@ const MEMBER_READINGS: readonly Reading<MembershipStatus>[] = [
   },
 ];
 
+const SCHEDULE_GROUP_READINGS = Object.entries({
+  schedules: 'The number of schedules of the group that this member runs.',
+  failing: 'How many of them have failed, are being retried, or are overdue, blocked or invalid.',
+  paused: 'How many of them are paused.',
+  waiting: 'How many of them are due, and wait because of the option concurrency.',
+}).map(
+  ([field, help]): Reading<MembershipStatus> => ({
+    name: `graft_pool_schedule_group_${field}`,
+    help,
+    labels: ['pool', 'member', 'group'],
+    read: ({ pool, name: member, schedules = [] }) =>
+      schedules.flatMap(({ name: group, counts }) =>
+        counts === undefined ? [] : [[{ pool, member, group }, counts[field as keyof typeof counts]] as const],
+      ),
+  }),
+);
+
 /** The codes that the alerting rules use. */
 const VOTER_CODES: readonly GraftErrorCode[] = ['DUPLICATE_ID', 'FOREIGN_VOTER', 'LOG_WRITE_FAILED', 'INTERNAL'];
 const MEMBER_CODES: readonly GraftErrorCode[] = [
@@ -154,7 +171,7 @@ export class PoolMetrics<Registry extends RegistryLike> {
       const voters = () => [...this.#voters].map((voter) => voter.status());
       const members = () => this.#readMembers();
       this.#registered.readAtScrape([...VOTER_READINGS, VOTER_ERRORS], voters);
-      this.#registered.readAtScrape([...MEMBER_READINGS, MEMBER_ERRORS], members);
+      this.#registered.readAtScrape([...MEMBER_READINGS, ...SCHEDULE_GROUP_READINGS, MEMBER_ERRORS], members);
       registerScheduleMetrics(this.#registered, { prefix: 'graft_pool_schedule', labels: ['pool', 'member'] }, () =>
         members().flatMap(watchedSchedules),
       );

@@ -25,6 +25,7 @@ const VALUES: readonly (readonly [name: string, help: string, read: (led: LedSch
   ['last_success_timestamp_seconds', 'When a run last succeeded.', ({ lastSuccessMs }) => seconds(lastSuccessMs)],
   ['next_run_timestamp_seconds', 'When the next run is due.', ({ nextMs }) => seconds(nextMs)],
   ['last_skip_timestamp_seconds', 'When RUN_SKIPPED was last reported.', ({ lastSkipMs }) => seconds(lastSkipMs)],
+  ['paused_timestamp_seconds', 'When it was paused. Absent unless it is.', ({ pausedMs }) => seconds(pausedMs)],
   [
     'overdue_seconds',
     'How long a run has been due without starting; 0 below a minute.',
@@ -71,7 +72,7 @@ export function registerScheduleMetrics(
       const history = previous.get(key) ?? new FailureHistory();
       histories.set(key, history);
       // A deposed leader whose job hangs would otherwise contradict its successor.
-      if (!isLeader) return [];
+      if (!isLeader || status.counts !== undefined) return [];
       return { ...status, labels: own, hasFailed: history.hasFailed(status), error: history.errorLabel(status) };
     });
   });

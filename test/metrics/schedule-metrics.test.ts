@@ -34,6 +34,16 @@ test('only the leader exports a schedule, with its times in seconds', async () =
   expect(await scrape(schedule, 'waiting')).toEqual({});
 });
 
+test('a pause has a timestamp, and is no failure, even if it holds back a retry', async () => {
+  expect(await scraper()({ ...run(1), retryAtMs: 9, pausedMs: 5_000 })).toEqual({
+    paused_timestamp_seconds: 5,
+    overdue_seconds: 0,
+    failed: 0,
+    blocked: 0,
+    error_info: 'SMTP',
+  });
+});
+
 test('a run that is being retried has not failed, but one that was followed by another without a success has', async () => {
   const scrape = scraper();
   expect(await scrape({ ...run(1), retryAtMs: 9 })).toMatchObject({ failed: 0 });

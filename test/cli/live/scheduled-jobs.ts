@@ -1,6 +1,7 @@
 import { onTestFinished } from 'vitest';
 import type { Node, ScheduleStore } from '../../../src/index.js';
 import { every } from '../../schedule/stage.js';
+import { graftHere } from '../graft-here.js';
 
 const MILLENNIUM = every(1_000 * 365 * 86_400);
 
@@ -9,7 +10,7 @@ export class ScheduledJobs {
   /** The `scheduledAt` of each run. */
   readonly runs: string[] = [];
   readonly records = new Map<string, string>();
-  readonly #store: ScheduleStore = {
+  readonly store: ScheduleStore = {
     read: async (name) => this.records.get(name),
     replace: async (name, expected, record) => this.records.get(name) === expected && !!this.records.set(name, record),
   };
@@ -21,7 +22,7 @@ export class ScheduledJobs {
         this.runs.push(scheduledAt.toISOString());
         if (name === 'mail') throw new Error('SMTP 451');
       };
-      void owner.schedule(name, MILLENNIUM, job, { store: this.#store });
+      void owner.schedule(name, MILLENNIUM, job, { store: this.store });
     }
   }
 }
@@ -29,4 +30,10 @@ export class ScheduledJobs {
 export function closedAfterTest<T extends { close(): Promise<void> }>(instance: T): T {
   onTestFinished(() => instance.close());
   return instance;
+}
+
+/** Runs a command with `--json`, and returns its exit code with the fields of its result or error. */
+export async function graftJson(...words: readonly string[]) {
+  const { code, stdout, stderr } = await graftHere([...words, '--json']);
+  return { exit: code, ...JSON.parse(stdout || stderr) };
 }

@@ -670,6 +670,39 @@ tests:
         exp_alerts:
           - exp_labels: { pool: shop, schedule: report, severity: critical }
             exp_annotations: { summary: 'A run of schedule report in pool shop has failed', description: 'SMTP 451' }
+
+  - name: a pause is reported after a day, through a change of leader, and until it ends
+    interval: 1m
+    input_series:
+      - { series: 'graft_schedule_paused_timestamp_seconds{cluster="shop",id="a",schedule="report"}', values: '-86100x9 stale' }
+      - { series: 'graft_schedule_paused_timestamp_seconds{cluster="shop",id="b",schedule="report"}', values: '_x12 -86100x3 stale' }
+      - { series: 'graft_pool_schedule_paused_timestamp_seconds{pool="shop",member="a",schedule="report"}', values: '-86100x9 stale' }
+      - { series: 'graft_pool_schedule_paused_timestamp_seconds{pool="shop",member="b",schedule="report"}', values: '_x12 -86100x3 stale' }
+    promql_expr_test:
+      - { expr: 'ALERTS{schedule="report"}', eval_time: 4m, exp_samples: [] }
+      - expr: count by (alertname) (ALERTS{alertstate="firing",schedule="report"})
+        eval_time: 11m
+        exp_samples:
+          - { labels: '{alertname="GraftSchedulePaused"}', value: 1 }
+          - { labels: '{alertname="GraftPoolSchedulePaused"}', value: 1 }
+      - { expr: 'ALERTS{schedule="report"}', eval_time: 22m, exp_samples: [] }
+
+  - name: a group whose schedules keep failing through a change of owner, beside one whose retry succeeds
+    interval: 1m
+    input_series:
+      - { series: 'graft_pool_schedule_group_failing{pool="shop",member="a",group="digest"}', values: '4x9 stale' }
+      - { series: 'graft_pool_schedule_group_failing{pool="shop",member="b",group="digest"}', values: '0x11 4x8 0x10' }
+      - { series: 'graft_pool_schedule_group_failing{pool="shop",member="b",group="sync"}', values: '1x5 0x25' }
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: GraftPoolScheduleGroupFailing
+        exp_alerts:
+          - exp_labels: { pool: shop, group: digest, severity: warning }
+            exp_annotations:
+              summary: 'Schedules of group digest in pool shop keep failing'
+              description: '`graft schedules list` shows them. See docs/operations/health.md, "Schedules".'
+      - { eval_time: 28m, alertname: GraftPoolScheduleGroupFailing, exp_alerts: [] }
+
   - name: work without a candidate, beside a failover, a restart, a one-shot job and a voter that has missed a release
     interval: 1m
     input_series:

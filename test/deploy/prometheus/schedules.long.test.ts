@@ -2,7 +2,9 @@
 import * as prom from 'prom-client';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeMetrics, PoolMetrics } from '../../../src/metrics/index.js';
+import { ScheduledJobs } from '../../cli/live/scheduled-jobs.js';
 import { SimulatedMaps } from '../../map/simulated-maps.js';
+import { samplesOf } from '../../metrics/exposition.js';
 import { PoolSim } from '../../pool/pool-sim.js';
 import { EPOCH_MS, every, MemoryStore } from '../../schedule/stage.js';
 import { readAlerts } from './files.js';
@@ -50,17 +52,20 @@ const STORIES = [
   { name: 'an unreadable record', job: succeed, record: '{', alert: 'Blocked' },
   { name: 'a manual run that fails', job: fail, isManual: true, alert: 'Failed' },
   { name: 'a manual run that succeeds', job: succeed, isManual: true },
+  { name: 'a pause', job: succeed, pause: 'kept' },
+  { name: 'a pause of more than a day', job: succeed, pause: 'kept', laterMs: 86_400_000, alert: 'Paused' },
+  { name: 'a pause that has ended', job: succeed, pause: 'ended', laterMs: 86_400_000 },
 ];
 
-/** A test for promtool that repeats `scrape` for ten minutes. Its clock starts at 0, so timestamps are shifted. */
-function replay(scrape: string, alerts: readonly string[]) {
+/** A test for promtool that repeats `scrape` for some minutes. Its clock starts at 0, so timestamps are shifted. */
+function replay(scrape: string, alerts: readonly string[], { laterMs = 0, minutes = 10 } = {}) {
   const series = [...scrape.matchAll(/^(graft_\w*schedule_.*) (\S+)$/gm)].map(([, name, value]) => ({
     series: name,
-    values: `${Number(value) - (name.includes('_timestamp_') ? EPOCH_MS / 1_000 : 0)}x10`,
+    values: `${Number(value) - (name.includes('_timestamp_') ? (EPOCH_MS + laterMs) / 1_000 : 0)}x${minutes}`,
   }));
   const fired = {
-    expr: 'count by (alertname) (ALERTS{alertstate="firing",schedule="report"})',
-    eval_time: '10m',
+    expr: 'group by (alertname) (ALERTS{alertstate="firing",alertname=~".*Schedule.*"})',
+    eval_time: `${minutes}m`,
     exp_samples: alerts.map((alert) => ({ labels: `{alertname="${alert}"}`, value: 1 })),
   };
   return { interval: '1m', input_series: series, promql_expr_test: [fired] };
@@ -70,14 +75,19 @@ describe.each([
   ['GraftPoolSchedule', startPool],
   ['GraftSchedule', startReplicas],
 ])('%s', (prefix, start) => {
-  test.for(STORIES)('$name', async ({ job, record, catchUpMs, isManual, alert }, { annotate }) => {
+  test.for(STORIES)('$name', async ({ job, record, catchUpMs, isManual, pause, laterMs, alert }, { annotate }) => {
     const registry = new prom.Registry();
     const { clock, owners, leader } = await start(registry);
     const store = Object.assign(new MemoryStore(), { text: record });
     for (const owner of owners) void owner.schedule('report', every(isManual ? 86_400 : 20), job, { store, catchUpMs });
     await clock.advance(10_000);
     if (isManual) await clock.settled((leader().election ?? leader()).trigger('report'));
+    if (pause !== undefined) {
+      await clock.advance(20_000);
+      await clock.settled(leader().schedules.pause('report'));
+    }
     await clock.advance(100_000);
+    if (pause === 'ended') await clock.settled(leader().schedules.resume('report'));
     const scrapes = [await registry.metrics()];
     await clock.settled(leader().close());
     await clock.advance(5_000);
@@ -89,7 +99,45 @@ describe.each([
       if (alert === undefined) expect(scrape).toContain('last_success_timestamp_seconds{');
     }
     if (!hasPromtool) return void (await annotate('promtool is not installed: only the scrapes were checked'));
-    const tests = scrapes.map((scrape) => replay(scrape, alert === undefined ? [] : [prefix + alert]));
+    const tests = scrapes.map((scrape) => replay(scrape, alert === undefined ? [] : [prefix + alert], { laterMs }));
+    expect(await testRules(rules, tests)).toBe('');
+  });
+});
+
+describe('a group of 200 schedules', () => {
+  const tenants = Array.from({ length: 200 }, (_, index) => ({ id: `t${index}`, pattern: '* * * * *' }));
+  const GROUP_STORIES = [
+    { name: 'is healthy', alerts: [] },
+    { name: 'has one that fails', fails: (id) => id === 't7', failing: 1, alerts: ['Failed', 'GroupFailing'] },
+    { name: 'fails as a whole', fails: () => true, failing: 200, alerts: ['Failed', 'GroupFailing'] },
+    { name: 'has one that has been paused for a day', paused: 1, alerts: ['Paused'] },
+  ];
+
+  test.for(GROUP_STORIES)('$name', async ({ fails, failing = 0, paused = 0, alerts }, { annotate }) => {
+    const registry = new prom.Registry();
+    const { clock, owners } = await startPool(registry);
+    const { store } = new ScheduledJobs();
+    const job = ({ id }) => (fails?.(id) ? fail() : undefined);
+    for (const pool of owners) void pool.schedule({ name: 'digest', schedules: tenants }, job, { store });
+    await clock.advance(70_000);
+    if (paused > 0) await clock.settled(owners[0].schedules.pause('digest.t7'));
+    const scrapes = [await registry.metrics()];
+    await clock.settled(owners[0].close());
+    await clock.advance(5_000);
+    scrapes.push(await registry.metrics());
+
+    for (const scrape of scrapes) {
+      const { all } = samplesOf(scrape);
+      const total = (field: string) =>
+        all.reduce((sum, { name, value }) => sum + (name === `graft_pool_schedule_group_${field}` ? value : 0), 0);
+      expect(['schedules', 'failing', 'paused', 'waiting'].map(total)).toEqual([200, failing, paused, 0]);
+      const named = [...new Set(all.flatMap(({ labels }) => labels['schedule'] ?? []))];
+      if (failing === 200) expect(named.length).toBeLessThanOrEqual(96);
+      else expect(named).toEqual(failing + paused > 0 ? ['digest.t7'] : []);
+    }
+    if (!hasPromtool) return void (await annotate('promtool is not installed: only the scrapes were checked'));
+    const names = alerts.map((alert) => `GraftPoolSchedule${alert}`);
+    const tests = scrapes.map((scrape) => replay(scrape, names, { laterMs: 86_400_000, minutes: 20 }));
     expect(await testRules(rules, tests)).toBe('');
   });
 });

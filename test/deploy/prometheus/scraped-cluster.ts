@@ -12,7 +12,10 @@ import { type Samples, samplesOf } from '../../metrics/exposition.js';
 
 const VOTERS = ['a', 'b', 'c'];
 /** Has a sample in every metric of schedules. schedules.long.test.ts scrapes real ones. */
-const schedules = [{ name: 'nightly', nextMs: 3, lastSuccessMs: 1, lastSkipMs: 2, error: 'a "b" \\ c\nd' }];
+const schedules = [
+  { name: 'nightly', nextMs: 3, lastSuccessMs: 1, lastSkipMs: 2, pausedMs: 4, error: 'a "b" \\ c\nd' },
+  { name: 'digest', group: 'digest', counts: { schedules: 3, failing: 0, paused: 0, waiting: 0 } },
+];
 
 interface Member {
   readonly node: Node;
