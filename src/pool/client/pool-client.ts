@@ -63,7 +63,7 @@ export interface PoolClient extends AsyncDisposable, TriggerLink {
   /** With voters, finds leaders that the last {@link overview} had no room for. It costs them far less than that. */
   readonly leaders?: LeaderSource;
   /** Without voters, the records of the schedules. */
-  readonly records?: WatchedScheduleStore;
+  readonly records?: WatchedScheduleStore | undefined;
   /** The server's error, if this user lacks a permission. */
   readonly refusal: GraftError | undefined;
   /** Asks a member to step down. There is no response: poll {@link overview} for the result. */
@@ -189,7 +189,7 @@ export class VoterClient implements PoolClient, VoterConnection {
 /** Queries the members of a pool on JetStream or PostgreSQL, and the servers that hold its bucket. */
 export class BucketClient implements PoolClient {
   onTriggerResponse: PoolClient['onTriggerResponse'];
-  readonly records: BucketScheduleStore;
+  readonly #records: BucketScheduleStore;
   readonly #inbox = randomUUID();
   readonly #reports = new Map<Session, MemberReport>();
   readonly #bucketName: string;
@@ -197,11 +197,12 @@ export class BucketClient implements PoolClient {
   #bucket!: ObservedBucket;
   #orphans: BucketOrphans | undefined;
   #hasWarned = false;
+  #hasSearched = false;
   #refusal: GraftError | undefined;
 
   private constructor(pool: PoolName, bucketName: string) {
     let requests = 0;
-    this.records = new BucketScheduleStore(pool, systemClock, () => ++requests);
+    this.#records = new BucketScheduleStore(pool, systemClock, () => ++requests);
     this.#bucketName = bucketName;
   }
 
@@ -214,8 +215,8 @@ export class BucketClient implements PoolClient {
     const client = new BucketClient(pool, bucket);
     const onError = (error: GraftError): void => {
       if (error.code !== 'DRIVER_FAILED') return;
-      // Only the search for orphans reads keys, so that permission is optional.
-      if (error.message.includes('.STREAM.MSG.GET.')) client.#orphans = undefined;
+      // The status can do without the search for orphans, so that permission is optional there.
+      if (client.#hasSearched && error.message.includes('.STREAM.MSG.GET.')) client.#orphans = undefined;
       else client.#refusal = error;
     };
     client.#bucket = await driver.observeBucket(
@@ -225,7 +226,7 @@ export class BucketClient implements PoolClient {
         scope: pool,
         subject: `graft-pool.${pool}`,
         ear: client.#inbox,
-        answered: (request, reply) => client.records.receive(request, reply),
+        answered: (request, reply) => client.#records.receive(request, reply),
         heard: (key) => client.#orphans?.invalidate(key),
         missed: () => client.#orphans?.invalidate(),
         told: (payload) => {
@@ -239,7 +240,7 @@ export class BucketClient implements PoolClient {
       },
       signal,
     );
-    client.records.use(client.#bucket);
+    client.#records.use(client.#bucket);
     client.#orphans = new BucketOrphans(client.#bucket, pool);
     return client;
   }
@@ -261,6 +262,7 @@ export class BucketClient implements PoolClient {
       const received = this.#reports.size;
       await pause(QUIET_MS, signal);
       if (findsOrphans && unreleased === undefined && bucket.isSilent !== true && this.#isBucketInUse) {
+        this.#hasSearched = true;
         unreleased = await this.#orphans?.find(this.#activeElections(), signal);
         if (unreleased === undefined) this.#warnOfUnreadKeys();
         unreleased ??= [];
@@ -305,6 +307,11 @@ export class BucketClient implements PoolClient {
     const own = all.filter(({ bucket }) => bucket === undefined || bucketNameOf(bucket) === this.#bucketName);
     // Without --bucket, the commands also reach a pool that does not use the default one.
     return this.#bucketName === DEFAULT_BUCKET && own.every(({ bucket }) => bucket === undefined) ? all : own;
+  }
+
+  /** Undefined if the last overview has shown that the pool uses another bucket. */
+  get records(): WatchedScheduleStore | undefined {
+    return this.#isBucketInUse || this.#ownReports().every(({ bucket }) => !bucket) ? this.#records : undefined;
   }
 
   get refusal(): GraftError | undefined {

@@ -38,10 +38,10 @@ export async function triggerInPool(client: PoolClient, pool: PoolName, call: Tr
     const { records: bucket } = client;
     const isLeaderless = error.code === 'NO_LEADER';
     if (isLeaderless && command === 'remove' && names().includes(schedule)) throw stillScheduled(schedule);
-    // Voters know all schedules, except those of a drained member, which has left its elections.
+    // The overview has all schedules, except those of a drained member, which has left its elections.
     const isComplete = overview?.memberCount && !overview.members.some(({ isDraining }) => isDraining);
     const isUnknown = isLeaderless && !hasSeenElection && !names().includes(schedule);
-    if (bucket === undefined && command !== 'remove' && isComplete && isUnknown)
+    if (command !== 'remove' && isComplete && isUnknown && !(await bucket?.names({ signal }))?.length)
       throw unknownSchedule(schedule, names());
     const known = (): string[] => (hasSeenElection && command !== 'remove' ? [schedule] : names());
     return await withoutLeader({ bucket, names: known }, call, error).catch((failure: unknown) => {
@@ -56,14 +56,15 @@ export async function triggerInPool(client: PoolClient, pool: PoolName, call: Tr
 
 /** Does what `Pool.schedules.list` does. Only a leader knows why it is blocked, so its report of that counts. */
 export async function listInPool(client: PoolClient, pool: PoolName, signal: AbortSignal): Promise<ListedSchedules> {
-  const [{ schedules = [], omittedSchedules = 0 }, stored] = await Promise.all([
-    client.overview(pool, { timeoutMs: QUERY_TIMEOUT_MS, signal }),
-    client.records && listStored(client.records, systemClock, signal),
-  ]).catch((error: unknown) => {
+  const { schedules = [], omittedSchedules = 0 } = await client.overview(pool, { timeoutMs: QUERY_TIMEOUT_MS, signal });
+  if (client.records === undefined) return { schedules, omittedSchedules };
+  const stored = await listStored(client.records, systemClock, signal).catch((error: unknown) => {
     throw client.refusal ?? error;
   });
-  if (stored === undefined) return { schedules, omittedSchedules };
-  const reported = schedules.filter(({ counts }) => counts === undefined);
+  // A group with a store of its own has no records here, so its summary stays.
+  const reported = schedules.filter(
+    ({ name, counts }) => !counts || !stored.some((each) => each.name.startsWith(`${name}.`)),
+  );
   const all = [...reported, ...stored, ...reported.filter(({ problem }) => problem !== undefined)];
   return { schedules: [...new Map(all.map((status) => [status.name, status])).values()].sort(byScheduleName) };
 }

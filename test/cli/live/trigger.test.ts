@@ -13,7 +13,7 @@ import { JetstreamCluster } from '../../support/jetstream-cluster.js';
 import { POOL_BACKENDS, usePoolBackends } from '../../support/pool-backends.js';
 import { compiledThreads } from '../../thread/threads.js';
 import { graftHere } from '../graft-here.js';
-import { closedAfterTest, ScheduledJobs } from './scheduled-jobs.js';
+import { closedAfterTest, graftJson as graft, ScheduledJobs } from './scheduled-jobs.js';
 
 const CONFIG = `
 max_payload: 8192
@@ -51,11 +51,6 @@ afterAll(async () => {
 
 const backends = usePoolBackends(() => server.urls);
 
-async function graft(...words: readonly string[]) {
-  const { code, stdout, stderr } = await graftHere([...words, '--json']);
-  return { exit: code, ...JSON.parse(stdout || stderr) };
-}
-
 async function expectOneRun(jobs: ScheduledJobs, request: () => Promise<Date | { scheduledAt: string }>) {
   const before = [...jobs.runs];
   const result = await request();
@@ -87,7 +82,7 @@ describe.each(POOL_BACKENDS)('a pool on %s', (backend) => {
     await vi.waitFor(async () => expect(await graft('status', ...flags(backend))).toMatchObject({ schedules }), LIMIT);
     expect(await graft('trigger', 'reprot', ...flags(backend))).toMatchObject({
       exit: 2,
-      message: `pool ${backend} has no schedule reprot: it has mail, report`,
+      message: 'there is no schedule reprot: did you mean report?',
     });
     await leader.drain();
     await vi.waitFor(async () => {
