@@ -74,6 +74,7 @@ const POOL_QUERIES = [
   'dashboard --pool',
   'step-down --pool',
   'trigger --pool',
+  'schedules --pool',
 ];
 
 test.each([

@@ -9,6 +9,7 @@ export const VALID_LINES: Readonly<Record<string, string>> = {
   'step-down': '--cluster=c',
   drain: '--pool=p --member=m',
   trigger: '--cluster=c',
+  schedules: 'pause --cluster=c',
   tune: '--cluster=c',
   log: '$NEW',
   init: '$NEW',
@@ -36,6 +37,7 @@ export const VALID_LINES: Readonly<Record<string, string>> = {
   'dashboard --pool': '--pool=p --listen=0 --timeout=20s',
   'step-down --pool': '--pool=p --member=m',
   'trigger --pool': 's --pool=p',
+  'schedules --pool': 'list --pool=p',
   'demo --pool': '--pool',
 };
 
@@ -122,6 +124,7 @@ export const WRONG_VALUES: Readonly<Record<string, readonly WrongValues[]>> = {
   timings: [{ values: ['fast', 'constructor'] }],
   'on-exit': [{ values: ['never'] }],
 
+  at: [{ values: ['yesterday', '2024-01-01T03:00:00', '2024-02-30T03:00:00Z'] }],
   timeout: [{ values: TIMER_TIMES }],
   interval: [{ values: [...TIMES, '1ms'] }],
   for: [{ values: TIMES }],

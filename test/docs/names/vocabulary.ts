@@ -54,6 +54,7 @@ const SUBJECTS: readonly (readonly [pages: RegExp, paths: readonly string[]])[] 
   [/reference\/http/, ['src/transport/http/json-body.ts']],
   [/reference\/nats/, ['src/pool/buckets/jetstream/stream-settings.ts']],
   [/reference\/cli/, ['src/host/operations/group-waits.ts', 'src/transport/control/group-description.ts']],
+  [/reference\/cli/, ['src/cli/commands/schedules.ts']],
   [/operations\/health/, ['src/cli/text']],
   [/operations\/monitoring|reference\/metrics/, ['deploy/prometheus']],
 ];
@@ -124,7 +125,8 @@ export class Vocabulary {
 
   /** Finds the command whose flags apply. The report lists only the subcommands that begin a usage text. */
   #commandOf(words: string): string | undefined {
-    const parent = /^graft (?:members(?= (?:update|promote|demote|remove)$)|groups(?= (?:show|move)$)|trigger(?= ))/;
+    const parent =
+      /^graft (?:members(?= (?:update|promote|demote|remove)$)|groups(?= (?:show|move)$)|schedules(?= (?:list|runs|pause|resume|remove)\b)|trigger(?= ))/;
     return this.#commands.includes(words) ? words : parent.exec(words)?.[0];
   }
 
