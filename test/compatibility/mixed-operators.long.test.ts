@@ -51,7 +51,8 @@ describe.each(BUCKET_BACKENDS)('on %s', (backend) => {
     const second = await join(current, 'new');
     for (const leader of [first, second]) {
       await vi.waitUntil(() => leader.isLeader('report'), WAIT);
-      await untilRun();
+      // Members announce their release every 0.9 s.
+      for (const _ of [1, 2, 3]) await untilRun();
       await expect(second.schedules.pause('report')).rejects.toMatchObject({
         ...refusal,
         message: expect.stringMatching(/since old/),

@@ -41,7 +41,7 @@ describe('docs/reference/options.md', () => {
     ['Node', ['NodeOptions']],
     ['Timings', ['Timings']],
     ['Leader work', ['LeadOptions', 'RetryOptions']],
-    ['Schedules', ['ScheduleOptions']],
+    ['Schedules', ['ScheduleOptions', 'ScheduleGroupOptions']],
     ['Threads', ['ThreadOptions']],
     ['Pool members', ['PoolOptions']],
     ['Pool voters', ['VoterStartOptions']],

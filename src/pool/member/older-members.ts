@@ -8,7 +8,7 @@ import type { decodeNotice } from '../wire/bucket-json.js';
 const NOTICES_MISSED = 3;
 
 export function withRelease(notice: Notice): Notice {
-  return notice.kind === 'present' ? { ...notice, release: Number.parseInt(VERSION, 10) } : notice;
+  return notice.kind === 'bucket' ? { ...notice, release: Number.parseInt(VERSION, 10) } : notice;
 }
 
 /** The members of a bucket that run release 2.0. */
@@ -22,7 +22,7 @@ export class OlderMembers {
 
   receive(notice: NonNullable<ReturnType<typeof decodeNotice>>): void {
     if (notice.kind === 'absent') this.#present.delete(notice.session);
-    if (notice.kind !== 'present' || notice.release !== undefined) return;
+    if (notice.kind !== 'bucket' || notice.release !== undefined) return;
     this.#present.set(notice.session, {
       member: notice.member,
       untilMs: this.#clock.nowMs() + NOTICES_MISSED * notice.everyMs,

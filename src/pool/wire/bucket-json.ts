@@ -177,14 +177,16 @@ export function decodeNotice(payload: Uint8Array): Notice | StepDownWish | Drain
       session,
       member,
       everyMs,
-      ...(isCount(fields['release']) && { release: fields['release'] }),
       groups: readValidItems(groups, readShardCount, MAX_GROUPS),
     } as const;
     return pausedGroups.length === 0 ? present : { ...present, pausedGroups };
   }
+  const release = isCount(fields['release']) && { release: fields['release'] };
   const [bucket, { isLeading, promiseMs }] = [readBucket(fields['bucket']), fields];
   if (kind !== 'bucket' || bucket === undefined || typeof isLeading !== 'boolean') return undefined;
-  return isDuration(promiseMs) ? { kind, session, member, bucket, isLeading, promiseMs, everyMs } : undefined;
+  return isDuration(promiseMs)
+    ? { kind, session, member, bucket, isLeading, promiseMs, everyMs, ...release }
+    : undefined;
 }
 
 export function decodeTriggerNotice(payload: Uint8Array): TriggerNotice | undefined {

@@ -124,6 +124,8 @@ export interface BucketNotice {
   readonly isLeading: boolean;
   readonly promiseMs: number;
   readonly everyMs: number;
+  /** The sender's major version. Release 2.0 sends none. It plays no part in elections. */
+  readonly release?: number | undefined;
 }
 
 /** A message from one member to all others that bypasses the bucket. It may be lost. */
@@ -135,8 +137,6 @@ export type Notice =
       readonly session: Session;
       readonly member: NodeId;
       readonly everyMs: number;
-      /** The sender's major version. Release 2.0 sends none. It plays no part in elections. */
-      readonly release?: number | undefined;
       readonly groups?: readonly ShardCount[] | undefined;
       /** Kept apart, as other members expect them. */
       readonly pausedGroups?: readonly ShardCount[] | undefined;
