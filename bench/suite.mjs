@@ -17,6 +17,7 @@ import { poolCrowd } from './pool-crowd.mjs';
 import { postgres } from './postgres.mjs';
 import { replicaPairs, replicaRestart, replicas } from './replicas.mjs';
 import { routine } from './routine.mjs';
+import { schedules } from './schedules.mjs';
 import { shards } from './shards.mjs';
 import { size } from './size.mjs';
 import { slowWrites } from './slow-writes.mjs';
@@ -43,6 +44,7 @@ export const BENCHMARKS = [
   poolCrowd,
   jetstream,
   postgres,
+  schedules,
   shards,
   balance,
   kv,
