@@ -8,9 +8,9 @@ export class Permits {
   }
 
   /** Resolves with a function that returns the permit. Calling that twice is harmless. */
-  async acquire(): Promise<() => void> {
+  async acquire(place: 'first' | 'last' = 'last'): Promise<() => void> {
     if (this.#free > 0) this.#free -= 1;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    else await new Promise<void>((resolve) => this.#waiting[place === 'last' ? 'push' : 'unshift'](resolve));
     return this.#grant();
   }
 

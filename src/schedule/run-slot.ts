@@ -1,6 +1,6 @@
 import type { Clock } from '../runtime/clock.js';
 import type { Permits } from '../runtime/concurrency.js';
-import type { SchedulePolicy } from './core/schedule.js';
+import type { SchedulePolicy, ScheduleRecord } from './core/schedule.js';
 
 /** One schedule's claim to a place among the runs that its group may have at once. It keeps its turn across other steps. */
 export class RunSlot {
@@ -20,13 +20,16 @@ export class RunSlot {
     return this.#claim !== undefined && this.#claim.release === undefined;
   }
 
-  /** Returns whether a run may start. Otherwise `onGranted` is called once it may. */
-  tryTake(): boolean {
+  /**
+   * Returns whether a run may start. Otherwise `onGranted` is called once it may. An interrupted run has had its turn, and
+   * may have left its work half done, so it goes first.
+   */
+  tryTake(record: ScheduleRecord | undefined): boolean {
     if (this.#slots === undefined || this.#claim !== undefined) return !this.isAwaited;
     const claim = { sinceMs: this.#clock.nowMs(), release: this.#slots.tryAcquire() };
     this.#claim = claim;
     if (claim.release !== undefined) return true;
-    void this.#slots.acquire().then((release) => {
+    void this.#slots.acquire(record?.last?.state === 'interrupted' ? 'first' : 'last').then((release) => {
       if (this.#claim !== claim) return release();
       claim.release = release;
       this.#onGranted();

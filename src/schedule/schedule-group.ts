@@ -16,6 +16,8 @@ import { SteadyDate } from './steady-date.js';
 
 /** More calls of the store in one round trip would delay the renewal of the leases. */
 const MAX_CALLS = 100;
+/** How many schedules start or wake up in one turn of the event loop. Each may compute for a millisecond. */
+const MAX_PER_TURN = 25;
 /** A larger difference between the date and the timers is a step of the clock. */
 const MAX_DRIFT_MS = 100;
 const RESTART_MS = 1_000;
@@ -47,6 +49,7 @@ export class ScheduleGroup {
   readonly #deps: ScheduleGroupDeps;
   readonly #shared: NonNullable<RegisteredSchedule['shared']>;
   readonly #calls = new Permits(MAX_CALLS);
+  readonly #turns = new Permits(MAX_PER_TURN);
   readonly #led = new Map<number, Leadership>();
   /** By id. One whose job hangs stays here, also after its shard has moved. */
   readonly #active = new Map<string, ActiveSchedule>();
@@ -58,7 +61,8 @@ export class ScheduleGroup {
   constructor(deps: ScheduleGroupDeps, schedules: readonly GroupSchedule[]) {
     this.#deps = deps;
     this.#list = new GroupList(deps.common.name, schedules, deps.timezone);
-    this.#shared = { date: new SteadyDate(deps.common.clock, deps.common), slots: new Permits(deps.concurrency) };
+    const date = new SteadyDate(deps.common.clock, deps.common);
+    this.#shared = { date, slots: new Permits(deps.concurrency), takeTurn: (signal) => this.#takeTurn(signal) };
   }
 
   get store(): ScheduleStore {
@@ -116,17 +120,32 @@ export class ScheduleGroup {
   setList(schedules: readonly GroupSchedule[]): void {
     const previous = this.#list;
     this.#list = new GroupList(this.#deps.common.name, schedules, this.#deps.timezone);
-    for (const [id, active] of this.#active) {
-      if (this.#list.isSame(id, previous)) continue;
-      const settings = this.#list.has(id) ? this.#settingsOf(id) : undefined;
-      // A running job is not disturbed by a new pattern.
-      if (active.scheduler && active.schedule && settings && !(settings instanceof GraftError)) {
-        Object.assign(active.schedule, settings);
-        active.scheduler.wake();
-      } else
-        active.stop?.abort(new GraftError('NOT_LEADER', `the list has no valid ${this.#list.nameOf(id)} any more`));
-    }
+    for (const [id, active] of this.#active) if (!this.#list.isSame(id, previous)) void this.#update(id, active);
     for (const shard of this.#led.keys()) this.#startAll(shard);
+  }
+
+  /** Applies the latest entry. One that is no longer listed stops at once. */
+  async #update(id: string, active: ActiveSchedule): Promise<void> {
+    if (this.has(id) && active.scheduler) await this.#takeTurn(active.stop?.signal);
+    const settings = this.has(id) && active.scheduler ? this.#settingsOf(id) : undefined;
+    // A running job is not disturbed by a new pattern.
+    if (active.schedule && settings && !(settings instanceof GraftError)) {
+      Object.assign(active.schedule, settings);
+      active.scheduler?.wake();
+    } else active.stop?.abort(new GraftError('NOT_LEADER', `the list has no valid ${this.#list.nameOf(id)} any more`));
+  }
+
+  /**
+   * Thousands of schedules may start, change or be due at once. They proceed in portions, so that heartbeats get through,
+   * and no faster than the store serves those before them.
+   */
+  async #takeTurn(signal: AbortSignal | undefined): Promise<void> {
+    const turn = this.#turns.acquire().then(async (release) => {
+      (await this.#calls.acquire())();
+      await nextTurn(this.#deps.common.clock);
+      release();
+    });
+    await untilAborted(turn, signal).catch(() => undefined);
   }
 
   /** The leader work of one shard. It does not wait for a hung job, which would keep the others from their next owner. */
@@ -175,10 +194,7 @@ export class ScheduleGroup {
   async #runOnce(id: string, active: ActiveSchedule, leadership: Leadership): Promise<void> {
     const { common, watch } = this.#deps;
     const { signal } = leadership;
-    // Thousands of patterns are parsed in portions, so that heartbeats get through.
-    const release = await this.#calls.acquire();
-    await nextTurn(common.clock);
-    release();
+    await this.#takeTurn(signal);
     if (signal.aborted) return;
     const settings = this.#settingsOf(id);
     active.problem = undefined;
