@@ -56,7 +56,7 @@ export interface RegisteredSchedule extends ScheduleLogOptions, StoredRecordOpti
   readonly finishMs: number;
   readonly handover: FailureHandover | undefined;
   /** What the schedules of a group share. */
-  readonly shared?: { readonly date: SteadyDate; readonly slots: Permits } | undefined;
+  readonly shared?: { date: SteadyDate; slots: Permits; takeTurn(signal: AbortSignal): Promise<void> } | undefined;
   /** Outlives a leadership: if this instance is elected again first, it still knows how the run has ended. */
   open?: OpenRun | undefined;
 }
@@ -178,7 +178,7 @@ export class Scheduler {
     if (handover !== undefined && this.#isHandoverDue) return await this.#handOver(handover);
     const wallMs = this.#date.nowMs();
     const step = nextScheduleStep(record, this.#leader, wallMs);
-    if (step.kind === 'write' && step.run !== undefined && !this.#slot.tryTake()) {
+    if (step.kind === 'write' && step.run !== undefined && !this.#slot.tryTake(record)) {
       if (this.#requests.isEmpty) await this.#sleepUntilWoken(GROUP_RECHECK_MS, signal);
       else await this.#recordRequests();
       return;
@@ -201,6 +201,7 @@ export class Scheduler {
     }
     this.#health.recover();
     if (record !== undefined) await this.#idle(record, { fromMs: wallMs, untilMs: step.untilMs });
+    await this.#schedule.shared?.takeTurn(signal);
   }
 
   get #leader(): ScheduleLeader {
@@ -211,6 +212,7 @@ export class Scheduler {
   /** Returns when there is something new to decide. */
   async #idle(record: ScheduleRecord, { fromMs, untilMs }: { fromMs: number; untilMs: number }): Promise<void> {
     const { signal } = this.#leadership;
+    const { timetable } = this.#schedule;
     this.#log.idle(record, fromMs);
     // If the date is set back, the record may be ahead of it, so that ends the wait too.
     for (let nowMs = fromMs; nowMs >= fromMs && nowMs < untilMs; nowMs = this.#date.nowMs()) {
@@ -219,7 +221,8 @@ export class Scheduler {
       const mayChange = nowMs < fromMs + REREAD_FOR_MS && mayFinishElsewhere(record);
       const limitMs = mayChange || this.#schedule.shared === undefined ? RECHECK_MS : GROUP_RECHECK_MS;
       if (await this.#sleepUntilWoken(Math.min(limitMs, untilMs - nowMs), signal)) return;
-      if (mayChange && (await this.#stored.hasChanged(signal))) return;
+      // A new pattern wakes nobody while the record is being read.
+      if (mayChange && ((await this.#stored.hasChanged(signal)) || timetable !== this.#schedule.timetable)) return;
     }
   }
 
