@@ -182,6 +182,8 @@ export class ScheduleGroup {
   async #keepRunning(id: string, active: ActiveSchedule): Promise<void> {
     const shard = shardOf(id);
     for (let led = this.#led.get(shard); led?.signal.aborted === false && this.has(id); led = this.#led.get(shard)) {
+      await this.#takeTurn(led.signal);
+      if (led.signal.aborted || !this.has(id)) continue;
       const stop = new ChildSignal(led.signal);
       active.stop = stop;
       await this.#runOnce(id, active, { ...led, signal: stop.signal, setFailing: () => undefined });
@@ -194,8 +196,6 @@ export class ScheduleGroup {
   async #runOnce(id: string, active: ActiveSchedule, leadership: Leadership): Promise<void> {
     const { common, watch } = this.#deps;
     const { signal } = leadership;
-    await this.#takeTurn(signal);
-    if (signal.aborted) return;
     const settings = this.#settingsOf(id);
     active.problem = undefined;
     if (settings instanceof GraftError) {
