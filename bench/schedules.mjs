@@ -74,7 +74,7 @@ async function measureRuns(result, { progress }) {
   progress(`runs, ${system}, ${count}`);
   result.restartMs = await service.start({ isRestart: true });
   // Time enough to store the new patterns, and for the shards to spread.
-  result.dueMs = await service.runAll(5_000 + count);
+  result.dueMs = await service.runAll(4_000 + 2 * count);
   result.crashMs = await service.crash(3_000);
   result.lostLeases = service.lostLeases;
   await service.stop();

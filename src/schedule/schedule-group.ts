@@ -2,7 +2,7 @@
 // shard runs a Scheduler for each of its schedules. So they need no elections of their own.
 import { aboutSchedule, GraftError, publishedText } from '../base/errors.js';
 import { Permits } from '../runtime/concurrency.js';
-import { ChildSignal, nextTurn, onAbort, sleepUnlessAborted, untilAborted } from '../runtime/timeouts.js';
+import { ChildSignal, forManyCalls, nextTurn, onAbort, sleepUnlessAborted, untilAborted } from '../runtime/timeouts.js';
 import type { Leadership } from '../runtime/work/leader-task.js';
 import type { SchedulePolicy, ScheduleStatus } from './core/schedule.js';
 import { scheduleFinding } from './core/schedule-finding.js';
@@ -126,7 +126,7 @@ export class ScheduleGroup {
 
   /** Applies the latest entry. One that is no longer listed stops at once. */
   async #update(id: string, active: ActiveSchedule): Promise<void> {
-    if (this.has(id) && active.scheduler) await this.#takeTurn(active.stop?.signal);
+    if (this.has(id) && active.scheduler) await this.#takeTurn();
     const settings = this.has(id) && active.scheduler ? this.#settingsOf(id) : undefined;
     // A running job is not disturbed by a new pattern.
     if (active.schedule && settings && !(settings instanceof GraftError)) {
@@ -139,7 +139,7 @@ export class ScheduleGroup {
    * Thousands of schedules may start, change or be due at once. They proceed in portions, so that heartbeats get through,
    * and no faster than the store serves those before them.
    */
-  async #takeTurn(signal: AbortSignal | undefined): Promise<void> {
+  async #takeTurn(signal?: AbortSignal): Promise<void> {
     const turn = this.#turns.acquire().then(async (release) => {
       (await this.#calls.acquire())();
       await nextTurn(this.#deps.common.clock);
@@ -186,7 +186,7 @@ export class ScheduleGroup {
       if (led.signal.aborted || !this.has(id)) continue;
       const stop = new ChildSignal(led.signal);
       active.stop = stop;
-      await this.#runOnce(id, active, { ...led, signal: stop.signal, setFailing: () => undefined });
+      await this.#runOnce(id, active, { ...led, signal: forManyCalls(stop.signal), setFailing: () => undefined });
       stop.detach();
     }
     this.#active.delete(id);
