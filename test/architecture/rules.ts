@@ -36,6 +36,8 @@ const IMPORTS_OF_CLIENTS: ReadonlyMap<string, readonly string[]> = new Map([
   ['src/transport/grpc/import-grpc.ts', ['@grpc/grpc-js']],
   ['src/pool/buckets/postgres/import-pg.ts', ['pg']],
   ['src/schedule/cron.ts', ['croner']],
+  ['src/schedule/cron-dialects.ts', ['croner']],
+  ['src/schedule/skipped-hour.ts', ['croner']],
 ]);
 
 const SERVED_WITH_THE_PAGE = ['src/cli/text/time-text.js', 'src/cli/dashboard/page-protocol.js'];
