@@ -1,11 +1,11 @@
-import { type ClientRequest, Agent as HttpAgent, request as httpRequest } from 'node:http';
-import { Agent as HttpsAgent } from 'node:https';
+import type { Agent, ClientRequest } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type SecureContext, TLSSocket } from 'node:tls';
 import { causeText, directCause, fullCauseText, isError } from '../../base/errors.js';
 import { isRecord } from '../../base/json.js';
 import { type Cancellation, onAbort } from '../../runtime/timeouts.js';
 import { NameResolver } from '../../transport/name-resolver.js';
+import { nodeHttp, nodeHttps } from '../../transport/node-http.js';
 import { endpointOf } from '../../transport/peers/addresses.js';
 import { KvFailure } from '../protocol/kv-protocol.js';
 import type { KvTls } from './kv-tls.js';
@@ -48,10 +48,10 @@ export class KvTransport {
   readonly #tls: KvTls | undefined;
   readonly #blockedEndpoints = new Set<string>();
   readonly #resolver = new NameResolver();
-  readonly #http = guardIdleSockets(new HttpAgent({ ...KEEP_ALIVE, lookup: this.#resolver.lookup }));
+  readonly #http = guardIdleSockets(new (nodeHttp().Agent)({ ...KEEP_ALIVE, lookup: this.#resolver.lookup }));
   /** A resumed session would keep the certificate from before a renewal. */
   readonly #https = guardIdleSockets(
-    new HttpsAgent({ ...KEEP_ALIVE, lookup: this.#resolver.lookup, maxCachedSessions: 0 }),
+    new (nodeHttps().Agent)({ ...KEEP_ALIVE, lookup: this.#resolver.lookup, maxCachedSessions: 0 }),
   );
   #abandonedReads = 0;
 
@@ -107,7 +107,7 @@ export class KvTransport {
   ): Promise<KvHttpResponse> {
     const secureContext = await this.#contextFor(endpoint);
     stop.throwIfAborted();
-    const outgoing = httpRequest(endpoint + request.path, {
+    const outgoing = nodeHttp().request(endpoint + request.path, {
       method: request.method,
       headers: { ...(request.body === undefined ? HEADERS : BODY_HEADERS), ...request.headers, ...this.#authorization },
       agent: endpoint.startsWith('https:') ? this.#https : this.#http,
@@ -158,7 +158,7 @@ export function isStream({ path }: Pick<KvHttpRequest, 'path'>): boolean {
  * A node that shuts down sends a last response on each idle connection, and ends it. An agent would discard those bytes,
  * and reuse the socket until it has closed, which would leave a write in doubt.
  */
-function guardIdleSockets(agent: HttpAgent): HttpAgent {
+function guardIdleSockets(agent: Agent): Agent {
   const { keepSocketAlive, reuseSocket } = agent;
   function discard(this: Duplex): void {
     this.destroy();

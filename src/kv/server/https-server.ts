@@ -1,7 +1,8 @@
-import { createServer, type Server } from 'node:https';
+import type { Server } from 'node:https';
 import type { Socket } from 'node:net';
 import { TimeLimit } from '../../runtime/timeouts.js';
 import { endWithError, type ServerFactory } from '../../transport/http/listener.js';
+import { nodeHttps } from '../../transport/node-http.js';
 import { CredentialWatch } from '../../transport/peers/credentials.js';
 import type { ClientTrust } from './client-trust.js';
 import type { ServedCertificate } from './served-certificate.js';
@@ -30,7 +31,7 @@ export function httpsServers(
     // session as authorized even if it began without a certificate.
     const clients = { requestCert: certificate.verifiesClients, rejectUnauthorized: true };
     const tls = { ...certificate.pem, ...clients, handshakeTimeout: handshakeTimeoutMs };
-    const server = createServer({ ...options, ...tls, noDelay: true }, listener);
+    const server = nodeHttps().createServer({ ...options, ...tls, noDelay: true }, listener);
     const trust = certificate.clients;
     trust.update(tls.ca);
     queueHandshakes(server, trust, handshakeTimeoutMs);

@@ -1,9 +1,10 @@
-import { Agent as HttpAgent, request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import type { IncomingMessage, RequestOptions } from 'node:http';
+import type { Agent as HttpsAgent } from 'node:https';
 import type { LookupFunction } from 'node:net';
 import { GraftError } from '../../base/errors.js';
 import { checkValue } from '../../base/options.js';
 import type { AskFailure } from '../control/inquirer.js';
+import { nodeHttp, nodeHttps } from '../node-http.js';
 import { HTTP } from '../peers/addresses.js';
 import type { CredentialOptions } from '../peers/credentials.js';
 import { MISSING_ALPN, withGrpcAdvice } from '../peers/peer-health.js';
@@ -46,10 +47,11 @@ function parseBase(name: string, address: unknown, { tls, prefix }: HttpInquirer
 }
 
 function connect(base: string, identity: object | undefined, lookup: LookupFunction): ControlConnection {
-  const agent = new (base.startsWith('https:') ? HttpsAgent : HttpAgent)({ keepAlive: true, lookup, ...identity });
+  const isSecure = base.startsWith('https:');
+  const agent = new (isSecure ? nodeHttps() : nodeHttp()).Agent({ keepAlive: true, lookup, ...identity });
   return {
     request({ kind, headers, body, maxBytes, secureContext, signal }) {
-      if (agent instanceof HttpsAgent) Object.assign(agent.options, { secureContext });
+      if (isSecure) Object.assign((agent as HttpsAgent).options, { secureContext });
       const options = { agent, signal, headers: { ...headers, 'content-type': JSON_TYPE } };
       const url = `${base}/${kind.toLowerCase()}`;
       return kind === 'status'
@@ -67,7 +69,7 @@ function exchange(
   maxBytes: number,
 ): Promise<ControlReply> {
   return new Promise((resolve) => {
-    const request = url.startsWith('https:') ? httpsRequest : httpRequest;
+    const { request } = url.startsWith('https:') ? nodeHttps() : nodeHttp();
     let isSent = false;
     const fail = (cause: unknown): void => resolve({ cause, mayBeTaken: isSent });
     const outgoing = request(url, options, (response) => {

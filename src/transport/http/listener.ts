@@ -1,11 +1,4 @@
-import {
-  createServer,
-  type IncomingMessage,
-  type Server,
-  type ServerOptions,
-  type ServerResponse,
-  STATUS_CODES,
-} from 'node:http';
+import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'node:http';
 import { Server as NetServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Server as TlsServer } from 'node:tls';
@@ -13,6 +6,7 @@ import { causeText } from '../../base/errors.js';
 import { UsageError } from '../../base/usage-error.js';
 import { systemClock } from '../../runtime/clock.js';
 import { nextTurn, pause, TimeLimit } from '../../runtime/timeouts.js';
+import { nodeHttp } from '../node-http.js';
 import { answerJson } from './server.js';
 
 const SERVER_OPTIONS = { maxHeaderSize: 8_192, headersTimeout: 5_000, connectionsCheckingInterval: 1_000 };
@@ -112,7 +106,7 @@ export class HttpListener {
   constructor(
     { maxConnections, spareConnections = 0, requestTimeoutMs = 10_000, idleTimeoutMs, onFull }: ListenerLimits,
     handle: RequestListener,
-    create: ServerFactory = createServer,
+    create: ServerFactory = nodeHttp().createServer,
   ) {
     this.#maxConnections = maxConnections;
     const full = `${maxConnections} connections are open, which is the maximum`;
@@ -302,7 +296,7 @@ async function pollUntil(isDone: () => boolean, timeoutMs: number): Promise<void
 export function endWithError(socket: Duplex, [status, error, message]: RawError): void {
   const body = `${JSON.stringify({ error, message })}\n`;
   const headers = `content-type: application/json\r\ncontent-length: ${body.length}\r\nconnection: close`;
-  socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n${body}`);
+  socket.end(`HTTP/1.1 ${status} ${nodeHttp().STATUS_CODES[status]}\r\n${headers}\r\n\r\n${body}`);
   const linger = new TimeLimit(LINGER_MS, () => socket.destroy());
   socket.once('close', () => linger.end());
 }

@@ -1,8 +1,8 @@
-import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
-import { createServer as createTlsServer } from 'node:https';
+import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket, type TlsOptions } from 'node:tls';
 import { TimeLimit } from '../../runtime/timeouts.js';
+import { nodeHttp, nodeHttps } from '../node-http.js';
 import type { Denial, RejectionCounts, RemoteEnd } from '../peers/authentication.js';
 import type { HttpSettings } from './options.js';
 import { JSON_TYPE, MAX_HEADER_BYTES, REJECTION_STATUS, type Rejection, type RequestRejection } from './protocol.js';
@@ -67,7 +67,9 @@ function create({ bodyTimeoutMs }: HttpSettings, tls: TlsOptions | undefined, li
     noDelay: true,
     requireHostHeader: false,
   };
-  return tls === undefined ? createServer(limits, listener) : createTlsServer({ ...limits, ...tls }, listener);
+  return tls === undefined
+    ? nodeHttp().createServer(limits, listener)
+    : nodeHttps().createServer({ ...limits, ...tls }, listener);
 }
 
 /** Responds to errors that occur before there is a request, and so never reach the handler. */
