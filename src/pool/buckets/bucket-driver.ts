@@ -40,8 +40,11 @@ export interface BucketContext {
   readonly ear: string;
   /** Receives the reply to the request with that number. It may come late, or never. */
   readonly answered: (request: number, reply: BucketReply) => void;
-  /** Receives every write in this scope as it is published, the owner's included. The bucket may still reject it. */
-  readonly heard: (key: string, value: Uint8Array) => void;
+  /**
+   * Receives every write in this scope as it is published, the owner's included. The bucket may still reject it, unless it
+   * comes with a `revision`: that is as good as a read of the key.
+   */
+  readonly heard: (key: string, value: Uint8Array, revision?: number) => void;
   /** Receives a notice that was sent to {@link ear}. */
   readonly told: (payload: Uint8Array) => void;
   /** Signals that writes and notices may have been missed, as during a reconnect. Call it after subscribing again. */
@@ -50,6 +53,9 @@ export interface BucketContext {
   /** Signals that the driver has failed permanently; see `ChannelContext.ended`. */
   readonly ended: (error: GraftError) => void;
 }
+
+/** For a driver that polls: a `routine` notice may wait for the next poll, and an `urgent` one should wake its receivers. */
+export type NoticePriority = 'routine' | 'normal' | 'urgent';
 
 /** An open bucket. None of the methods throws or rejects. A request that cannot be sent is lost. */
 export interface OpenBucket {
@@ -62,13 +68,15 @@ export interface OpenBucket {
   read(request: number, key: string): void;
   write(request: number, write: BucketWrite): void;
   /** Sends `payload` to all users of the same scope that have this `ear`. */
-  tell(ear: string, payload: Uint8Array): void;
+  tell(ear: string, payload: Uint8Array, priority?: NoticePriority): void;
   /** Idempotent. */
   close(): Promise<void>;
 }
 
 /** Opens key-value buckets with revisions. */
 export interface BucketDriver {
+  /** Set if concurrent requests share a round trip: how many of them a caller should have in flight. */
+  readonly batchSize?: number;
   /**
    * Resolves when requests will be served and later writes by others will be seen. If the bucket is unusable, or if
    * `signal` aborts, it rejects and leaves nothing open.

@@ -1,11 +1,11 @@
 import { GraftError } from '../../base/errors.js';
 import type { Timers } from '../../runtime/clock.js';
 import { fitPoolSchedules, jsonBytes } from '../../schedule/core/schedule-json.js';
-import type { BucketReply, OpenBucket } from '../buckets/bucket-driver.js';
+import type { BucketReply, NoticePriority, OpenBucket } from '../buckets/bucket-driver.js';
 import type { ElectionName, Session } from '../core/ids.js';
 import type { BucketMessage, FromBucket } from '../core/jetstream/bucket-member-io.js';
 import { BucketMemberRules } from '../core/jetstream/bucket-member-rules.js';
-import type { BucketAction, BucketAnswer } from '../core/jetstream/records.js';
+import type { BucketAction, BucketAnswer, Notice } from '../core/jetstream/records.js';
 import { MAX_CLAIMS } from '../core/messages.js';
 import type { ShardGroup } from '../core/shards.js';
 import type { MemberStatus } from '../core/status.js';
@@ -60,8 +60,9 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   readonly #hasHandedOver = (): boolean => !this.rules.isHandingOver;
 
   constructor(settings: PoolSettings, bucketSettings: BucketSettings, profile: OwnProfile) {
-    const { promiseMs, bucket, words } = bucketSettings;
-    this.rules = new BucketMemberRules({ settings: { ...settings.member, promiseMs, words }, rng: settings.rng });
+    const { promiseMs, bucket, words, driver } = bucketSettings;
+    const member = { ...settings.member, promiseMs, words, maxInFlight: driver.batchSize };
+    this.rules = new BucketMemberRules({ settings: member, rng: settings.rng });
     this.promiseMs = promiseMs;
     this.scheduleStore = new BucketScheduleStore(settings.pool, settings.runtime.clock, this.#nextRequest);
     this.#settings = settings;
@@ -103,12 +104,12 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
           const problem = this.#fitness.check(this.#settings.runtime.clock.nowMs());
           if (problem !== undefined) listener.report(new GraftError('BUCKET_SILENT', problem));
         },
-        heard: (key, value) => {
+        heard: (key, value, revision) => {
           this.scheduleStore.refresh(key);
           const write = decodeObservedWrite(key.slice(pool.length + 1), value);
           if (write === undefined) return;
           this.#leaders?.observe(write);
-          postIfOpen({ kind: 'observed', write });
+          postIfOpen({ kind: 'observed', write, revision });
         },
         told: (payload) => {
           const notice = decodeNotice(payload);
@@ -168,7 +169,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
 
   send(message: BucketMessage): void {
     if (message.kind === 'notify') {
-      this.#bucket?.tell(MEMBERS_EAR, encodeRecord(message.notice));
+      this.#bucket?.tell(MEMBERS_EAR, encodeRecord(message.notice), priorityOf(message.notice));
       return;
     }
     this.#checkSilence();
@@ -253,6 +254,11 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
       `granted or renewed: ${words.ifSilent}. ${words.ifLate}`;
     this.#listener?.report(new GraftError('BUCKET_SILENT', text));
   }
+}
+
+function priorityOf({ kind }: Notice): NoticePriority {
+  if (kind === 'confirmed') return 'routine';
+  return kind === 'released' ? 'urgent' : 'normal';
 }
 
 function keyOf(action: BucketAction): string {

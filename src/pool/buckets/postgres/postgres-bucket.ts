@@ -1,7 +1,7 @@
 import type { GraftError } from '../../../base/errors.js';
 import { systemClock } from '../../../runtime/clock.js';
 import { Cancellation, pause, within } from '../../../runtime/timeouts.js';
-import type { BucketContext, BucketWrite, OpenBucket } from '../bucket-driver.js';
+import type { BucketContext, BucketWrite, NoticePriority, OpenBucket } from '../bucket-driver.js';
 import type { PgResult } from './import-pg.js';
 import { type ConnectionSettings, PostgresConnection } from './postgres-connection.js';
 import { COMMIT_DURABLY, KEEP_MESSAGES_MS, MAX_SWEPT, type OutgoingNotice, type Tables } from './tables.js';
@@ -13,10 +13,12 @@ const MAX_BACKOFF_MS = 500;
 const REPORT_AFTER_MS = 1_000;
 const MAX_REPORTS_PER_OUTAGE = 8;
 
-export interface PostgresBucketSettings extends Omit<ConnectionSettings, 'signal'> {
+export interface PostgresBucketSettings extends Omit<ConnectionSettings, 'signal' | 'woken'> {
   /** The longest time between two transactions. */
   readonly pollMs: number;
 }
+
+type PolledMessage = readonly [key: string | null, payload: string, revision: number | null];
 
 /** The requests that go into one round trip. */
 class Batch {
@@ -24,6 +26,9 @@ class Batch {
   readonly notices: OutgoingNotice[] = [];
   readonly reads: { readonly request: number; readonly key: string }[] = [];
   readonly queries: { readonly statement: string; readonly resolve: (result?: PgResult) => void }[] = [];
+  /** Whether it should be sent without waiting for the next poll. */
+  isDue = false;
+  hasUrgentNotice = false;
 
   get isEmpty(): boolean {
     return this.writes.length + this.notices.length + this.reads.length + this.queries.length === 0;
@@ -37,7 +42,7 @@ class Batch {
 
 /**
  * A bucket in two tables of PostgreSQL. One query is in flight. It carries all queued requests, and polls for the
- * messages of others. Without LISTEN, it behaves the same behind a pooler.
+ * messages of others. NOTIFY only makes the others poll sooner, so it needs nothing that a pooler lacks.
  */
 export class PostgresBucket implements OpenBucket {
   /** The error of the last transaction, if it failed. */
@@ -46,10 +51,10 @@ export class PostgresBucket implements OpenBucket {
   readonly #settings: PostgresBucketSettings;
   readonly #tables: Tables;
   readonly #connection: PostgresConnection;
-  readonly #stopped = new AbortController();
+  readonly #stopped = new Cancellation();
   #queued = new Batch();
   /** Ends the wait between two transactions. */
-  #idle = new Cancellation();
+  #wake: () => void = () => undefined;
   #running: Promise<void> = Promise.resolve();
   #isClosing = false;
   #lastPoll: { readonly cursor: string; readonly incarnation: string; readonly atMs: number } | undefined;
@@ -60,7 +65,7 @@ export class PostgresBucket implements OpenBucket {
     this.#context = context;
     this.#settings = settings;
     this.#tables = settings.tables;
-    this.#connection = new PostgresConnection({ ...settings, signal: this.#stopped.signal });
+    this.#connection = new PostgresConnection({ ...settings, woken: () => this.#sendSoon(), signal: this.#stopped });
   }
 
   get address(): string {
@@ -79,44 +84,53 @@ export class PostgresBucket implements OpenBucket {
 
   read(request: number, key: string): void {
     this.#queued.reads.push({ request, key });
-    this.#idle.abort();
+    this.#sendSoon();
   }
 
   write(request: number, write: BucketWrite): void {
     this.#queued.writes.push({ ...write, request });
-    this.#idle.abort();
+    this.#sendSoon();
   }
 
-  tell(ear: string, payload: Uint8Array): void {
+  tell(ear: string, payload: Uint8Array, priority: NoticePriority = 'normal'): void {
     this.#queued.notices.push({ ear, payload });
-    this.#idle.abort();
+    this.#queued.hasUrgentNotice ||= priority === 'urgent';
+    if (priority !== 'routine') this.#sendSoon();
   }
 
   /** Adds a statement to the next transaction. Resolves with `undefined` if that fails. */
   query(statement: string): Promise<PgResult | undefined> {
     if (this.#isClosing) return Promise.resolve(undefined);
-    this.#idle.abort();
+    this.#sendSoon();
     return new Promise((resolve) => this.#queued.queries.push({ statement, resolve }));
   }
 
   /** Sends what is queued first, such as the notice that a member has left. */
   async close(): Promise<void> {
     this.#isClosing = true;
-    this.#idle.abort();
+    this.#wake();
     await within(systemClock, CLOSE_TIMEOUT_MS, this.#running);
     this.#stopped.abort();
     this.#connection.close();
     this.#queued.drop();
   }
 
+  #sendSoon(): void {
+    this.#queued.isDue = true;
+    this.#wake();
+  }
+
   async #run(): Promise<void> {
-    for (let failures = 0; !this.#stopped.signal.aborted;) {
-      if (this.#queued.isEmpty && !this.#isClosing) {
-        this.#idle = new Cancellation();
-        await pause(this.#settings.pollMs, this.#idle);
+    for (let failures = 0; !this.#stopped.aborted;) {
+      if (!this.#queued.isDue && !this.#isClosing) {
+        await within(systemClock, this.#settings.pollMs, new Promise<void>((resolve) => (this.#wake = resolve)));
       }
       if (this.#isClosing && (this.#queued.isEmpty || failures > 1)) return;
+      const { hasUrgentNotice } = this.#queued;
       failures = (await this.#tryExchange()) ? 0 : failures + 1;
+      // A commit with NOTIFY waits for all others of that kind on the server, which must not hold up a renewal.
+      if (failures === 0 && hasUrgentNotice && this.#connection.isListening)
+        await this.#tryAside(`NOTIFY ${this.#tables.channel}`);
       // After one failure it reconnects at once, so that a reset connection costs no lease.
       if (failures > 1 && !this.#isClosing) await this.#backOff(failures);
       if (failures === 0 && !this.#isClosing) await this.#sweepIfDue();
@@ -125,19 +139,21 @@ export class PostgresBucket implements OpenBucket {
 
   /** A sweep lets queued requests go first, unless it is long overdue. */
   async #sweepIfDue(): Promise<void> {
-    if (performance.now() < this.#sweepMs + (this.#queued.isEmpty ? 0 : KEEP_MESSAGES_MS)) return;
-    const messages = await this.#trySweep(this.#tables.sweepMessages());
-    const keys = messages > 0 ? await this.#trySweep(this.#tables.sweepKeys()) : 0;
+    if (performance.now() < this.#sweepMs + (this.#queued.isDue ? KEEP_MESSAGES_MS : 0)) return;
+    const messages = await this.#tryAside(this.#tables.sweepMessages());
+    const keys = messages > 0 ? await this.#tryAside(this.#tables.sweepKeys()) : 0;
     // A backlog stays due. The jitter keeps members that have started together from sweeping together.
     if (Math.max(messages, keys) < MAX_SWEPT)
       this.#sweepMs = performance.now() + KEEP_MESSAGES_MS * (0.5 + Math.random());
   }
 
-  /** Returns the number of deleted rows. A renewal can wait for it as long as for a poll, and does not share its failure. */
-  async #trySweep(statement: string): Promise<number> {
+  /** Returns the number of changed rows. A renewal can wait for it as long as for a poll, and does not share its failure. */
+  async #tryAside(statement: string): Promise<number> {
     // On a large table, compiling the statement would take longer than this timeout.
     const settings = [
       `statement_timeout = ${Math.ceil(this.#settings.pollMs)}`,
+      // The timeout of a statement does not cover its commit.
+      `lock_timeout = ${Math.ceil(this.#settings.pollMs)}`,
       'jit = off',
       'synchronous_commit = off',
     ];
@@ -147,7 +163,7 @@ export class PostgresBucket implements OpenBucket {
   }
 
   #backOff(failures: number): Promise<void> {
-    return pause(Math.min(BACKOFF_STEP_MS * failures, MAX_BACKOFF_MS) * (0.5 + Math.random()), this.#stopped.signal);
+    return pause(Math.min(BACKOFF_STEP_MS * failures, MAX_BACKOFF_MS) * (0.5 + Math.random()), this.#stopped);
   }
 
   /** Every attempt takes the whole queue, so that stays short during an outage too. */
@@ -159,7 +175,7 @@ export class PostgresBucket implements OpenBucket {
       this.failure = undefined;
     } catch (error) {
       batch.drop();
-      if (this.#stopped.signal.aborted) return false;
+      if (this.#stopped.aborted) return false;
       this.failure = error as GraftError;
       this.#report(this.failure);
     }
@@ -171,7 +187,7 @@ export class PostgresBucket implements OpenBucket {
     // One statement cannot change a row twice.
     const byKey = new Map<string, Batch['writes'][number]>();
     for (const write of queued) {
-      if (byKey.has(write.key)) this.#queued.writes.push(write);
+      if (byKey.has(write.key)) this.write(write.request, write);
       else byKey.set(write.key, write);
     }
     const writes = [...byKey.values()];
@@ -214,10 +230,10 @@ export class PostgresBucket implements OpenBucket {
         last.incarnation !== incarnation ||
         performance.now() > last.atMs + KEEP_MESSAGES_MS);
     if (hasGap) this.#context.missed?.();
-    const received: readonly (readonly [key: string | null, payload: string])[] = JSON.parse(messages ?? '[]');
-    for (const [key, payload] of received) {
+    const received: readonly PolledMessage[] = JSON.parse(messages ?? '[]');
+    for (const [key, payload, revision] of received) {
       if (key === null) this.#context.told(Buffer.from(payload, 'base64'));
-      else this.#context.heard(key, Buffer.from(payload, 'base64'));
+      else this.#context.heard(key, Buffer.from(payload, 'base64'), revision ?? undefined);
     }
   }
 

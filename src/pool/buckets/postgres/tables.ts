@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import type { BucketWrite } from '../bucket-driver.js';
 import type { Pg } from './import-pg.js';
 
@@ -28,6 +29,8 @@ export interface OutgoingNotice {
  * Names are always qualified: roles with different search paths would each create tables, and each elect a leader.
  */
 export class Tables {
+  /** For LISTEN and NOTIFY. It is a hash, since a name has at most 63 bytes. */
+  readonly channel: string;
   readonly #literal: Pg['escapeLiteral'];
   readonly #identifier: Pg['escapeIdentifier'];
   readonly #scope: string;
@@ -41,6 +44,7 @@ export class Tables {
     this.#literal = pg.escapeLiteral;
     this.#identifier = pg.escapeIdentifier;
     this.#scope = scope;
+    this.channel = `graft_${hash('sha256', `${schema}.${scope}`).slice(0, 32)}`;
     this.#schema = pg.escapeIdentifier(schema);
     this.#keys = `${this.#schema}.graft_keys`;
     this.#messages = `${this.#schema}.graft_messages`;
@@ -189,6 +193,7 @@ export class Tables {
   /**
    * Returns one row: the next `cursor`, the `incarnation`, and as JSON the `messages` that the snapshot `cursor` could not see.
    * Transaction ids, like sequences, are not in commit order, so that includes the transactions that were still open.
+   * A write that its key still holds comes with its revision, which saves every member a read.
    */
   poll(ear: string, cursor: string | undefined): string {
     const [, next, open = ''] = cursor?.split(':') ?? [];
@@ -197,7 +202,9 @@ export class Tables {
         ? 'false'
         : `(xid >= ${this.#literal(next)} AND xid < pg_snapshot_xmax(pg_current_snapshot()) OR xid = ANY (${this.#literal(`{${open}}`)}))`;
     return `SELECT pg_current_snapshot() AS cursor, ${this.#incarnation} AS incarnation,
-      (SELECT json_agg(json_build_array(key, encode(payload, 'base64')) ORDER BY xid, position) FROM ${this.#messages}
+      (SELECT json_agg(json_build_array(key, encode(payload, 'base64'),
+          (SELECT revision FROM ${this.#keys} WHERE key = message.key AND value = message.payload)) ORDER BY xid, position)
+        FROM ${this.#messages} AS message
         WHERE pool = ${this.#literal(this.#scope)} AND ${isNew} AND (ear IS NULL OR ear = ${this.#literal(ear)})
         AND sent > now() - interval '${KEEP_MESSAGES_MS} ms') AS messages`;
   }

@@ -1,6 +1,7 @@
 import type { Term } from '../../../base/messages.js';
 import type { OwnShard } from '../balance/own-groups.js';
 import type { ElectionName, Session } from '../ids.js';
+import type { Agenda, AgendaItem } from './agenda.js';
 import type { PendingRequest } from './bucket-member-io.js';
 import type { ElectionRecord, Revision } from './records.js';
 
@@ -30,8 +31,10 @@ export interface Turn {
   readonly isFirst: boolean;
 }
 
-export class BucketElection {
+export class BucketElection implements AgendaItem {
   readonly election: ElectionName;
+  readonly position: number;
+  restsWith: Session | undefined;
   /** `undefined` unless the election is a shard (rule J9, fair share). */
   shard: OwnShard | undefined;
   /** Another member's write to a shard's key, which counts as having succeeded until the key is read at `untilMs`. */
@@ -64,14 +67,18 @@ export class BucketElection {
   #changedMs = Number.NEGATIVE_INFINITY;
   /** Since when reads have returned older values than this member knows. */
   #olderSinceMs: number | undefined;
+  readonly #agenda: Agenda<BucketElection>;
 
-  constructor(election: ElectionName, shard: OwnShard | undefined) {
+  constructor(election: ElectionName, shard: OwnShard | undefined, agenda: Agenda<BucketElection>) {
+    this.#agenda = agenda;
+    this.position = agenda.add(this);
     this.election = election;
     this.shard = shard;
   }
 
   inNewBucket(): BucketElection {
-    const next = new BucketElection(this.election, this.shard);
+    this.#agenda.remove(this);
+    const next = new BucketElection(this.election, this.shard, this.#agenda);
     next.isWanted = this.isWanted;
     next.greatestTerm = this.greatestTerm;
     next.formerTerm = this.greatestTerm;
@@ -100,6 +107,7 @@ export class BucketElection {
   /** Forces a read, since the cached value may be stale. */
   forgetReading(): void {
     this.#readMs = undefined;
+    this.#agenda.wake(this);
   }
 
   /**
@@ -107,6 +115,7 @@ export class BucketElection {
    * @returns `lost` if the bucket has lost a write that it had confirmed.
    */
   learn(entry: ElectionEntry, nowMs: number): 'same' | 'new' | 'lost' {
+    this.#agenda.wake(this);
     if (this.#changedMs === Number.NEGATIVE_INFINITY) this.#changedMs = nowMs;
     this.#readMs = nowMs;
     this.greatestTerm = Math.max(this.greatestTerm, entry.record?.term ?? 0);
@@ -125,6 +134,12 @@ export class BucketElection {
     this.freeMs = Number.POSITIVE_INFINITY;
     if (entry.revision !== this.claim?.expected && !this.#isClaimed(entry)) this.claim = undefined;
     return order < 0 ? 'lost' : 'new';
+  }
+
+  /** Leaves the following passes, unless something is in progress. */
+  restIfQuiet(holder: Session): void {
+    const isOpen = this.rumour ?? this.claim ?? this.turn ?? this.takenMs ?? this.#olderSinceMs;
+    if (isOpen === undefined && !this.isDrained) this.#agenda.rest(this, holder);
   }
 
   /** Whether the former leader was drained. It will not take this shard back. */

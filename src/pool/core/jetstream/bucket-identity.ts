@@ -89,7 +89,7 @@ export class BucketIdentity {
   }
 
   /** Whether a record was written for this bucket. Stored records that name none are trusted. */
-  owns({ bucket }: ElectionRecord): boolean {
+  owns({ bucket }: Pick<ElectionRecord, 'bucket'>): boolean {
     return this.#bucket !== undefined && (bucket === undefined || bucket === this.#bucket.id);
   }
 

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../base/names.js';
 import type { BucketWords } from '../bucket-words.js';
 import type { Fitness } from '../fitness.js';
 import type { LeadershipEffect, MemberCall, MemberOutbox, MemberOutcome } from '../member-io.js';
-import type { BucketAction, BucketAnswer, Notice, ObservedWrite } from './records.js';
+import type { BucketAction, BucketAnswer, Notice, ObservedWrite, Revision } from './records.js';
 
 export interface BucketMemberSettings {
   /** For operators, and for the takeover order (rule J7, order). Need not be unique. */
@@ -13,6 +13,8 @@ export interface BucketMemberSettings {
   /** How long this member may be silent before others end its session (rule J3, end of a session). */
   readonly promiseMs: number;
   readonly words: BucketWords;
+  /** How many requests may be in flight, apart from urgent ones. Default: {@link MAX_IN_FLIGHT}. */
+  readonly maxInFlight?: number | undefined;
 }
 
 export type RequestNumber = number;
@@ -20,7 +22,8 @@ export type RequestNumber = number;
 /** A message to this member, from the bucket or from another member. */
 export type FromBucket =
   | { readonly kind: 'answer'; readonly number: RequestNumber; readonly answer: BucketAnswer }
-  | { readonly kind: 'observed'; readonly write: ObservedWrite }
+  /** With a `revision`, the key has held this write, as if it had been read. */
+  | { readonly kind: 'observed'; readonly write: ObservedWrite; readonly revision?: Revision | undefined }
   /** Writes and notices may not have reached this member. */
   | { readonly kind: 'missed' }
   | { readonly kind: 'notice'; readonly notice: Notice };
@@ -75,12 +78,18 @@ interface SentRequest {
   readonly onAnswer: (answer: BucketAnswer, at: Instant) => void;
 }
 
+interface RequestLimits extends Pick<BucketMemberSettings, 'maxInFlight'> {
+  readonly timeoutMs: number;
+  readonly forgetMs: number;
+}
+
 /** Sends requests to the bucket, and routes each response to its callback. */
 export class BucketRequests {
   readonly #outbox: BucketOutbox;
   /** A response is still used after the timeout, until `forgetMs`. */
   readonly #timeoutMs: number;
   readonly #forgetMs: number;
+  readonly #maxInFlight: number;
   readonly #sent = new Map<RequestNumber, SentRequest>();
   #newest: RequestNumber = 0;
   #inFlight = 0;
@@ -89,10 +98,11 @@ export class BucketRequests {
   #isSilent = false;
   #resumedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(outbox: BucketOutbox, options: { readonly timeoutMs: number; readonly forgetMs: number }) {
+  constructor(outbox: BucketOutbox, options: RequestLimits) {
     this.#outbox = outbox;
     this.#timeoutMs = options.timeoutMs;
     this.#forgetMs = options.forgetMs;
+    this.#maxInFlight = options.maxInFlight ?? MAX_IN_FLIGHT;
   }
 
   /** When the bucket first responded after its last silence; `-Infinity` if it was never silent. */
@@ -106,7 +116,7 @@ export class BucketRequests {
 
   /** Whether a non-urgent request may be sent. While the bucket is silent, one at a time is enough. */
   get hasRoom(): boolean {
-    return this.#inFlight < (this.#isSilent ? 1 : MAX_IN_FLIGHT);
+    return this.#inFlight < (this.#isSilent ? 1 : this.#maxInFlight);
   }
 
   /** Urgent requests do not count toward {@link hasRoom}: a session's renewal must not queue behind others. */

@@ -12,7 +12,7 @@ import { type BucketOutbox, BucketRequests, NextDeadline } from './bucket-member
 import { SETTLED_AFTER } from './bucket-shares.js';
 import { OtherSessions } from './other-sessions.js';
 import { OwnSession } from './own-session.js';
-import type { BucketNotice, KnownBucket, Notice, ObservedWrite } from './records.js';
+import type { BucketNotice, KnownBucket, Notice } from './records.js';
 
 /** The request timeout is a third of `promiseMs`, up to this. */
 const MAX_REQUEST_TIMEOUT_MS = 1_000;
@@ -62,6 +62,8 @@ export class BucketMemberRules {
   #reportedConflict: 'rival' | 'independent' | undefined;
   /** The earliest time of the next pass over all elections. */
   #passMs = Number.NEGATIVE_INFINITY;
+  /** Whether this member has left a group, or begun to drain, since the last pass. */
+  #isWithdrawing = false;
   /** When the session's lease last expired before that of the id. Only a later read is a recovery, or one outage would count twice. */
   #sessionLapsedMs = Number.NEGATIVE_INFINITY;
   #closeMs = Number.POSITIVE_INFINITY;
@@ -69,7 +71,7 @@ export class BucketMemberRules {
 
   constructor({ settings, rng }: BucketMemberOptions) {
     const timeoutMs = Math.min(MAX_REQUEST_TIMEOUT_MS, settings.promiseMs / 3);
-    const requests = new BucketRequests(this.#outbox, { timeoutMs, forgetMs: settings.promiseMs });
+    const requests = new BucketRequests(this.#outbox, { ...settings, timeoutMs, forgetMs: settings.promiseMs });
     const deps = { settings, requests, deadline: this.#deadline, fitness: this.fitness };
     this.#settings = settings;
     this.#requests = requests;
@@ -176,21 +178,25 @@ export class BucketMemberRules {
         break;
       case 'joinGroup':
         if (this.#closeMs === Number.POSITIVE_INFINITY) this.#elections.joinGroup(input.group);
+        this.#isWithdrawing ||= input.group.isDraining === true;
         break;
       case 'leaveGroup':
         this.#elections.leaveGroup(input.group);
+        this.#isWithdrawing = true;
         break;
       case 'leave':
+        this.#announceWithdrawal(input);
         this.#elections.leave(input.election, input);
         break;
       case 'stepDown':
+        this.#announceWithdrawal(input);
         this.#elections.stepDown(input.election, input);
         break;
       case 'answer':
         this.#onAnswer(input);
         break;
       case 'observed':
-        this.#onWrite(input.write, input);
+        this.#onWrite(input);
         break;
       case 'notice':
         this.#onNotice(input.notice, input);
@@ -204,6 +210,11 @@ export class BucketMemberRules {
         this.#close(input);
         break;
     }
+  }
+
+  /** The pass that announces a withdrawal must come before the releases, even if it is not due (rule J9, fair share). */
+  #announceWithdrawal(at: Instant): void {
+    if (this.#isWithdrawing && this.#closeMs === Number.POSITIVE_INFINITY) this.#pass(at);
   }
 
   /**
@@ -223,13 +234,14 @@ export class BucketMemberRules {
       this.#outbox.send({ kind: 'notify', notice: { kind: 'confirmed', session: this.session, renewal } });
   }
 
-  #onWrite(write: ObservedWrite, at: Instant): void {
+  #onWrite(input: Extract<BucketMemberInput, { readonly kind: 'observed' }>): void {
+    const { write, revision, nowMs } = input;
     this.#identity.notePromise(write.record.promiseMs);
-    if (write.kind === 'writeElection') this.#elections.receive(write, at);
+    if (write.kind === 'writeElection') this.#elections.receive(write, revision, input);
     else if (write.session !== this.session) {
       // A link between two servers can fail while all clients stay connected.
       if (this.#others.hasGapBefore(write.session, write.record)) this.#elections.reread('own');
-      this.#others.receive(write.session, write.record, at.nowMs);
+      this.#others.receive(write.session, write.record, nowMs);
     }
   }
 
@@ -322,6 +334,11 @@ export class BucketMemberRules {
       return;
     }
     this.#passMs = at.nowMs + intervalMs;
+    this.#pass(at);
+  }
+
+  #pass(at: Instant): void {
+    this.#isWithdrawing = false;
     const { bucket } = this;
     if (bucket !== undefined) this.#advanceIn(bucket, at);
     this.#identity.advance(at);

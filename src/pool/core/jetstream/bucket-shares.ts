@@ -99,22 +99,22 @@ export class BucketShares {
 
   // ------------------------------------------------------------ ledgers
 
-  /** Brings the ledgers up to date at the start of a pass. */
-  update(nowMs: number): void {
+  /** Brings the ledgers up to date at the start of a pass. Resting elections have kept their holders. */
+  update(due: readonly BucketElection[], nowMs: number): void {
     this.#offers = this.#groups.offers(nowMs, this.#deps.fitness.state(nowMs));
     for (const own of this.#views.keys()) {
       if (this.#groups.get(own.group) !== own || own.list.size === 0) this.#views.delete(own);
     }
     if (this.#offers.length === 0) return;
     const alive = this.#deps.others.offering(nowMs);
-    const silent = this.#silentHolders(nowMs);
+    const silent = this.#silentHolders(due, nowMs);
     // A notice that comes later shows that the member has merely stopped renewing, since it leads nothing.
     const others = alive.filter(
       ({ session, offeredMs }) => offeredMs > (silent.get(session) ?? Number.NEGATIVE_INFINITY),
     );
     for (const { offersUntilMs } of others) this.#deps.deadline.atLatest(offersUntilMs);
     for (const offer of this.#offers) this.#updateOffers(offer, others, nowMs);
-    for (const one of this.#elections.values()) {
+    for (const one of due) {
       if (one.shard === undefined) continue;
       if (one.isDrained) this.#totals.noteStepDown(one);
       const holder = this.#holderOf(one);
@@ -131,14 +131,12 @@ export class BucketShares {
   }
 
   /** The sessions that keys name, but that have ended or may be ended, and since when. */
-  #silentHolders(nowMs: number): ReadonlyMap<Session, number> {
+  #silentHolders(due: readonly BucketElection[], nowMs: number): ReadonlyMap<Session, number> {
     const silent = new Map<Session, number>();
-    for (const one of this.#elections.values()) {
+    for (const one of due) {
       // A member that has led nothing for a while has not renewed its session, but a claim shows that it is alive.
       const other = one.rumour === undefined ? this.#deps.others.get(this.#holderOf(one)) : undefined;
-      if (other === undefined) continue;
-      const sinceMs = Math.min(other.overSinceMs, other.endableMs);
-      if (nowMs >= sinceMs) silent.set(other.session, sinceMs);
+      if (other !== undefined && nowMs >= other.silentSinceMs) silent.set(other.session, other.silentSinceMs);
     }
     return silent;
   }

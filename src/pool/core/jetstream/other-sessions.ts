@@ -248,6 +248,11 @@ export class OtherSession {
     return this.#key.atMs + this.promiseMs;
   }
 
+  /** Since when the session has ended or may be ended; `Infinity` if that is not known. */
+  get silentSinceMs(): number {
+    return Math.min(this.overSinceMs, this.endableMs);
+  }
+
   ending(name: NodeId): { readonly expected: Revision; readonly record: SessionRecord } {
     const { revision = 0, record = { member: name, renewal: 0, confirmed: 0, promiseMs: this.promiseMs } } =
       this.#key ?? {};
@@ -292,7 +297,9 @@ export class Holders {
     // A read that is already due is in flight or queued.
     if (holder.checkMs > at.nowMs) deadline.atLatest(holder.checkMs);
     // No session could renew while the bucket was silent. Give the live ones time to do so.
-    return Math.max(holder.endableMs, requests.resumedMs + settings.promiseMs / 6);
+    const sinceMs = Math.max(holder.endableMs, requests.resumedMs + settings.promiseMs / 6);
+    if (sinceMs > at.nowMs) deadline.atLatest(sinceMs);
+    return sinceMs;
   }
 
   /** The write is rejected if the session has been renewed after all. */

@@ -1,4 +1,5 @@
 // The driver's promises and a pool's elections on Debian's PostgreSQL, on the newest, and behind PgBouncer.
+import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type PostgresServer, startPgBouncer } from '../../../../scripts/harness/postgres-server.mjs';
@@ -71,6 +72,35 @@ describe.each([
     const replies = await Promise.all(['first', 'second'].map((value) => bucket.write('refusals.a', 0, value)));
     expect(replies.map(({ kind }) => kind)).toEqual(['written', 'refused']);
     expect(await bucket.read('refusals.a')).toEqual({ revision: replies[0].revision, value: 'first' });
+  });
+
+  test('a write comes with its revision, unless it has been replaced since', async () => {
+    const [reader, writer] = [await openBucket(front.url, 'replaced'), await openBucket(front.url, 'replaced')];
+    const first = await writer.write('replaced.a', 0, 'old');
+    const second = await writer.write('replaced.a', first.revision, 'new');
+    await server.sql(
+      `INSERT INTO public.graft_messages (pool, position, key, payload) VALUES ('replaced', 0, 'replaced.a', 'other')`,
+    );
+    await vi.waitUntil(() => reader.heard.length === 3, LIMIT);
+    expect(reader.revisions.get('replaced.a=new')).toBe(second.revision);
+    expect(reader.revisions.get('replaced.a=other')).toBeUndefined();
+    expect([first.revision, undefined]).toContain(reader.revisions.get('replaced.a=old'));
+  });
+
+  test(`an urgent notice ${isPooled ? 'waits for a poll, and no session listens' : 'wakes its receivers'}`, async () => {
+    using queries = vi.spyOn(pg.Client.prototype, 'query');
+    // Without timers, nobody polls unless woken.
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const [receiver, sender] = [await openBucket(front.url, 'woken'), await openBucket(front.url, 'woken')];
+    sender.tell('ear', 'first', 'routine');
+    sender.tell('ear', 'second', 'urgent');
+    await sender.read('woken.a');
+    if (isPooled) vi.advanceTimersByTime(250);
+    while (receiver.told.length < 2) await sleep(5);
+    vi.useRealTimers();
+    expect(receiver.told).toEqual(['first', 'second']);
+    expect(queries.mock.calls.some(([{ text }]) => /LISTEN|NOTIFY/.test(text))).toBe(!isPooled);
   });
 
   test('a message whose transaction commits after a later one is delivered, once', async () => {

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { rounds } from '../../../support/rounds.js';
 import { describeCoreFailure } from '../../../verification/simulation/cores/core-world.js';
-import { BucketStage, ELECTION } from './stage.js';
+import { BucketStage, type BucketStageOptions, ELECTION } from './stage.js';
 import { WithUnverifiedSessions } from './without.js';
 import { BucketWorld } from './world/bucket-world.js';
 import { POSTGRES_FAULTS } from './world/faults.js';
@@ -83,8 +83,37 @@ test('a replaced leader does not resume if the end of its session is lost (rule 
   expect(mutant.violation).toMatch(/one leader at any instant|tokens rise/);
 });
 
-test.each([12_471, 19_771])('seed %i: nor if it starts its session again in an empty bucket', (seed) => {
-  const run = (makeMember?) => new BucketWorld({ seed, faults: POSTGRES_FAULTS, makeMember }).run().violation;
-  expect(run()).toBeUndefined();
-  expect(run((start) => new WithUnverifiedSessions(start))).toMatch(/tokens rise/);
-});
+/**
+ * m1's claim is confirmed, but none of its renewals, so it keeps expecting that its session has no key. Meanwhile m2 ends
+ * that session and leads. Then the bucket is lost, and m1's next renewal succeeds in the empty one.
+ */
+function renewInEmptyBucket(options: BucketStageOptions) {
+  const stage = new BucketStage({ ...options, mayReport: ['BUCKET_RECREATED', 'BUCKET_DIFFERS'] }).start('m1');
+  const m1 = stage.machine('m1');
+  const [take, receive] = [stage.bucket.take.bind(stage.bucket), m1.take.bind(m1)];
+  let isDropping = true;
+  stage.bucket.take = (action, answer, ...rest) => {
+    const isRenewal = action.kind === 'writeSession' && action.record.member === 'm1' && !action.record.isOver;
+    take(action, isDropping && isRenewal ? () => undefined : answer, ...rest);
+  };
+  stage.run(20).start('m2');
+  m1.take = (command) => {
+    const isValue = command.kind === 'answer' && command.answer.kind === 'value';
+    if (!isDropping || (isValue && command.answer.session === undefined)) receive(command);
+  };
+  stage.untilLedByOther('m1');
+  stage.kill('m2').bucket.lose(0);
+  isDropping = false;
+  return stage.run(15_000);
+}
+
+test.each([false, true])(
+  'nor if it starts its session again in an empty bucket (transactional: %s)',
+  (isTransactional) => {
+    const stage = renewInEmptyBucket({ isTransactional });
+    expect(stage.violation).toBeUndefined();
+    expect(stage.leaders()).toEqual(['m1']);
+    const mutant = renewInEmptyBucket({ isTransactional, makeMember: (start) => new WithUnverifiedSessions(start) });
+    expect(mutant.violation).toMatch(/tokens rise/);
+  },
+);

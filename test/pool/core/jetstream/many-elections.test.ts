@@ -18,7 +18,7 @@ function countPasses(options: BucketStageOptions): number {
 }
 
 test('a member with 300 elections goes through them once for many answers', () => {
-  expect(countPasses({})).toBeLessThan(60);
+  expect(countPasses({ makeMember: (start) => new BucketMemberRules(start) })).toBeLessThan(60);
 });
 
 test('mutant: without a pause, it goes through all of them for each answer', () => {

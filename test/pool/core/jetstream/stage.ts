@@ -1,6 +1,6 @@
 import { parseNodeId } from '../../../../src/base/names.js';
 import { type ElectionName, parseElectionName } from '../../../../src/pool/core/ids.js';
-import type { IdentityRecord } from '../../../../src/pool/core/jetstream/records.js';
+import type { IdentityRecord, ObservedWrite, Revision } from '../../../../src/pool/core/jetstream/records.js';
 import { electionOf, type ShardGroup } from '../../../../src/pool/core/shards.js';
 import { seededRandom } from '../../../support/seeded-random.js';
 import { Weather } from '../../../verification/simulation/cores/links.js';
@@ -29,6 +29,8 @@ export interface BucketStageOptions {
   readonly group?: ShardGroup;
   /** True for a bucket that the pool has never used. By default, an earlier process has led the first election. */
   readonly isNew?: boolean;
+  /** True for a bucket like PostgreSQL, which publishes stored writes with their revisions. */
+  readonly isTransactional?: boolean;
   /** The codes that members may report. */
   readonly mayReport?: readonly string[];
 }
@@ -95,13 +97,19 @@ export class BucketStage {
   addBucket(identity?: IdentityRecord, location?: string): SimulatedBucket {
     const weather = new Weather<BucketFault>([]);
     weather.calmDown();
-    const bucket = new SimulatedBucket({ timeline: this.timeline, weather, random: this.#random, location });
+    const publish = this.#options.isTransactional === true ? this.#publish.bind(this) : undefined;
+    const bucket = new SimulatedBucket({ timeline: this.timeline, weather, random: this.#random, location, publish });
     if (identity === undefined) return bucket;
     const [election = ELECTION] = this.#elections;
     const former = { session: 1, member: parseNodeId('former'), term: 0, promiseMs: this.promiseMs };
     bucket.seed({ kind: 'readIdentity' }, identity);
     bucket.seed({ kind: 'readElection', election }, { ...former, isFree: true, bucket: identity.id });
     return bucket;
+  }
+
+  #publish(write: ObservedWrite, revision: Revision): void {
+    for (const machine of this.#machines)
+      this.links.carry('bucket', machine.name, () => machine.take({ kind: 'observed', write, revision }));
   }
 
   /** The first violation of an invariant. */

@@ -23,6 +23,7 @@ const INVARIANTS: InvariantTable = {
   'nothing to report': { kind: 'safety', source: 'docs/internals/pools.md' },
   liveness: { kind: 'liveness', source: 'docs/internals/pools.md' },
   'no voter is missing for good': { kind: 'liveness', source: 'rule P6' },
+  'as with full scans': { kind: 'liveness', source: 'rule J10' },
   'fair share': { kind: 'liveness', source: 'rule J9' },
 };
 

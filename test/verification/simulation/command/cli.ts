@@ -21,6 +21,7 @@ ${COMMAND} --ci                 runs a fixed range of seeds, and a range derived
 --placement      simulates 4 to 9 hosts in zones, whose groups have copies
 --many-hosts     simulates 32 such hosts, of which one joins, one is lost and one is removed
 --jetstream      simulates the cores of pool members on JetStream, with a model of the bucket
+--postgres       the same on PostgreSQL, which publishes revisions and can lose writes; every fourth seed has shards
 --election-core  simulates bare electors
 --pool-core      simulates the cores of pool voters and members
 --balance        simulates a service with shards, and checks time to balance and moves

@@ -63,6 +63,7 @@ const manyHosts = async () => (await import('../hosts/placement/scenario.js')).L
 const balance = async () => (await import('../balance/scenario.js')).BALANCE_SCENARIO;
 const lifetimes = async () => (await import('../lifetimes/scenario.js')).LIFETIME_SCENARIO;
 const jetStream = async () => (await import('../cores/scenarios.js')).JETSTREAM_SCENARIO;
+const postgres = async () => (await import('../cores/scenarios.js')).POSTGRES_SCENARIO;
 const electionCore = async () => (await import('../cores/scenarios.js')).ELECTION_CORE_SCENARIO;
 const poolCore = async () => (await import('../cores/scenarios.js')).POOL_CORE_SCENARIO;
 const unwellNodes = async () => (await import('../unwell/nodes.js')).UNWELL_NODES;
@@ -109,6 +110,7 @@ export const SCENARIOS = {
   },
   'many-hosts': { ...entry('--many-hosts', manyHosts, 1), ciSeeds: [{ from: 1, count: 1 }], comparedSeeds: 0 },
   jetstream: entry('--jetstream', jetStream, 20),
+  postgres: entry('--postgres', postgres, 20),
   'election-core': entry('--election-core', electionCore, 20),
   'pool-core': entry('--pool-core', poolCore, 20),
   balance: entry('--balance', balance, 4),

@@ -4,8 +4,8 @@ import type { NodeId } from '../../../../../src/base/names.js';
 import { JETSTREAM_WORDS } from '../../../../../src/pool/buckets/jetstream/jetstream-words.js';
 import type { ElectionName } from '../../../../../src/pool/core/ids.js';
 import type { BucketMemberEffect, BucketMemberInput } from '../../../../../src/pool/core/jetstream/bucket-member-io.js';
-import {
-  type BucketMemberOptions,
+import type {
+  BucketMemberOptions,
   BucketMemberRules,
 } from '../../../../../src/pool/core/jetstream/bucket-member-rules.js';
 import type { BucketAnswer } from '../../../../../src/pool/core/jetstream/records.js';
@@ -13,6 +13,7 @@ import type { ShardGroup } from '../../../../../src/pool/core/shards.js';
 import { Host } from '../../../../verification/simulation/cores/host.js';
 import type { Timeline } from '../../../../verification/simulation/cores/timeline.js';
 import type { PoolInvariants } from '../../world/invariants.js';
+import { comparedWithFullScans } from './full-scan.js';
 import type { SimulatedBucket } from './simulated-bucket.js';
 
 type Without<Time, Input> = Input extends unknown ? Omit<Input, keyof Time> : never;
@@ -137,9 +138,11 @@ export class BucketMachine {
   #boot(): void {
     if (this.#member !== undefined) return;
     this.#surroundings.invariants.onStart(this);
-    const { random, makeMember = (start: BucketMemberOptions) => new BucketMemberRules(start) } = this.#surroundings;
+    const { random, invariants, bucket } = this.#surroundings;
+    const differs = (text: string) => invariants.fail('as with full scans', text);
+    const { makeMember = (start: BucketMemberOptions) => comparedWithFullScans(start, differs) } = this.#surroundings;
     const settings = { name: this.name, maxClockDrift: 0.05, promiseMs: this.#promiseMs, words: JETSTREAM_WORDS };
-    this.#member = makeMember({ settings, rng: { next: random } });
+    this.#member = makeMember({ settings: { ...settings, maxInFlight: bucket.batchSize }, rng: { next: random } });
     this.take({ kind: 'start' });
     for (const election of this.wants) this.take({ kind: 'join', election });
     if (this.#group !== undefined) this.take({ kind: 'joinGroup', group: this.#group });
@@ -167,7 +170,7 @@ export class BucketMachine {
           });
         };
         links.carry(name, 'bucket', () => bucket.take(action, reply, sentMs));
-        if (action.kind !== 'writeSession' && action.kind !== 'writeElection') break;
+        if (bucket.isTransactional || (action.kind !== 'writeSession' && action.kind !== 'writeElection')) break;
         // All members hear a write when it is published, also one that the bucket refuses.
         for (const other of machines)
           links.carry(name, other.name, () => other.take({ kind: 'observed', write: action }));

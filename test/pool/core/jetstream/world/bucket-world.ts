@@ -1,5 +1,6 @@
 import { parseNodeId } from '../../../../../src/base/names.js';
 import { type ElectionName, parseElectionName } from '../../../../../src/pool/core/ids.js';
+import type { ObservedWrite, Revision } from '../../../../../src/pool/core/jetstream/records.js';
 import { electionOf } from '../../../../../src/pool/core/shards.js';
 import { CoreWorld, type CoreWorldOptions } from '../../../../verification/simulation/cores/core-world.js';
 import { Links } from '../../../../verification/simulation/cores/links.js';
@@ -28,7 +29,7 @@ function faultsOf(seed: number): readonly BucketFault[] {
   return BUCKET_FAULTS.filter((fault) => fault !== (seed % 3 === 0 ? 'wallStep' : 'bucketLost'));
 }
 
-/** Bare members of a pool on JetStream, with faulty clocks and links, and a faulty bucket. */
+/** Bare members of a pool on JetStream, or on PostgreSQL if writes can be lost, with faulty clocks and links, and a faulty bucket. */
 export class BucketWorld extends CoreWorld<BucketFault> {
   readonly description: string;
   protected readonly replay: string;
@@ -62,7 +63,8 @@ export class BucketWorld extends CoreWorld<BucketFault> {
     const lateRate = random() < 0.5 ? 0 : random() * 0.05;
     this.#promiseMs = promiseMs;
     this.links = new Links({ timeline, weather: this.weather, random, lossRate, lateRate });
-    this.#bucket = new SimulatedBucket({ timeline, weather: this.weather, random });
+    const publish = faults.includes('writesLost') ? this.#publish.bind(this) : undefined;
+    this.#bucket = new SimulatedBucket({ timeline, weather: this.weather, random, publish });
     const group = shards === 0 ? undefined : { group: parseElectionName('shard'), shards };
     this.#isSharded = group !== undefined;
     this.#elections =
@@ -100,6 +102,14 @@ export class BucketWorld extends CoreWorld<BucketFault> {
     this.description =
       `${members} members, ${this.#elections.length} ${group === undefined ? 'elections' : 'shards'}, promise ${promiseMs} ms; clock rates ${rates.join(' ')}; ` +
       `loss ${lossRate.toFixed(2)}, late ${lateRate.toFixed(3)}`;
+  }
+
+  /** A poll has no revision for a write that was replaced since. Unlike real polls, these can be lost or overtaken. */
+  #publish(write: ObservedWrite, stored: Revision): void {
+    for (const machine of this.#machines) {
+      const revision = this.random() < 0.1 ? undefined : stored;
+      this.links.carry('bucket', machine.name, () => machine.take({ kind: 'observed', write, revision }));
+    }
   }
 
   protected recover(): void {

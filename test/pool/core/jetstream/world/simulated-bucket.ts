@@ -3,6 +3,7 @@ import type {
   BucketAnswer,
   ElectionRecord,
   IdentityRecord,
+  ObservedWrite,
   Revision,
   SessionRecord,
 } from '../../../../../src/pool/core/jetstream/records.js';
@@ -11,6 +12,7 @@ import type { Timeline } from '../../../../verification/simulation/cores/timelin
 import type { BucketFault } from './faults.js';
 
 type StoredRecord = IdentityRecord | SessionRecord | ElectionRecord;
+type WriteAction = Extract<BucketAction, { readonly record: unknown }>;
 
 interface Version {
   readonly revision: Revision;
@@ -23,6 +25,8 @@ export interface SimulatedBucketOptions {
   readonly weather: Weather<BucketFault>;
   readonly random: () => number;
   readonly location?: string | undefined;
+  /** Makes it like PostgreSQL, where members learn of a write only once it is stored, mostly with its revision. */
+  readonly publish?: ((write: ObservedWrite, revision: Revision) => void) | undefined;
 }
 
 /** The longest time for which a replaced server answers with old states. */
@@ -37,7 +41,7 @@ export class SimulatedBucket {
   readonly #options: SimulatedBucketOptions;
   readonly #keys = new Map<string, Version[]>();
   /** The writes that are being copied to the other servers. */
-  readonly #inProcess = new Map<string, StoredRecord>();
+  readonly #inProcess = new Map<string, WriteAction>();
   #newest: Revision = 0;
   #downUntilMs = 0;
   #frozenUntilMs = 0;
@@ -47,11 +51,19 @@ export class SimulatedBucket {
     this.#options = options;
   }
 
+  get isTransactional(): boolean {
+    return this.#options.publish !== undefined;
+  }
+
+  get batchSize(): number | undefined {
+    return this.isTransactional ? 256 : undefined;
+  }
+
   /** The server that leads the stream dies. Another one takes its place after `forMs`. */
   goDown(forMs: number): void {
     this.#downUntilMs = this.#options.timeline.nowMs + forMs;
     // A write that was being copied counts if the other servers have it. Its writer hears nothing either way.
-    for (const [key, record] of this.#inProcess) if (this.#options.random() < 0.5) this.#store(key, record);
+    for (const action of this.#inProcess.values()) if (this.#options.random() < 0.5) this.#commit(action);
     this.#inProcess.clear();
   }
 
@@ -141,11 +153,7 @@ export class SimulatedBucket {
     };
   }
 
-  #write(
-    action: Extract<BucketAction, { readonly record: unknown }>,
-    answer: (answer: BucketAnswer) => void,
-    sentMs: number,
-  ): void {
+  #write(action: WriteAction, answer: (answer: BucketAnswer) => void, sentMs: number): void {
     const { timeline, weather, random } = this.#options;
     const key = keyOf(action);
     const { revision = 0, sinceMs = 0 } = this.#keys.get(key)?.at(-1) ?? {};
@@ -156,15 +164,20 @@ export class SimulatedBucket {
       answer({ kind: 'refused' });
       return;
     }
-    const { record } = action;
-    this.#inProcess.set(key, record);
+    this.#inProcess.set(key, action);
     this.writes += 1;
     const takesMs = !weather.calm && random() < 0.01 ? random() * 500 : 0.5 + random() * 3;
     timeline.in(takesMs, () => {
-      if (this.#inProcess.get(key) !== record) return;
+      if (this.#inProcess.get(key) !== action) return;
       this.#inProcess.delete(key);
-      answer({ kind: 'written', revision: this.#store(key, record) });
+      answer({ kind: 'written', revision: this.#commit(action) });
     });
+  }
+
+  #commit(action: WriteAction): Revision {
+    const revision = this.#store(keyOf(action), action.record);
+    if (action.kind !== 'writeIdentity') this.#options.publish?.(action, revision);
+    return revision;
   }
 
   #store(key: string, record: StoredRecord): Revision {
