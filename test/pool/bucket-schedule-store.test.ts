@@ -159,3 +159,30 @@ test('a store that is closed during a read leaves no timer behind', async () => 
   await bucket.clock.advance(60_000);
   expect(reads).toBe(1);
 });
+
+describe('a write that is observed with its revision', () => {
+  const observe = (member, { entry }) => member.observe(KEY, entry.value, entry.revision);
+
+  test('is known without a read', async () => {
+    const { bucket, member } = await remembering();
+    bucket.put(record(10, -5));
+    observe(member, bucket);
+    expect(await member.replace('report', record(10, -5), record(11, -1), {})).toBe(true);
+  });
+
+  test('is replaced if it shows that a newer record was lost', async () => {
+    const { bucket, member } = await remembering();
+    bucket.put(record(6, -25));
+    observe(member, bucket);
+    await bucket.clock.advance(1_000);
+    expect(bucket.text).toBe(record(9, -10));
+  });
+
+  test('is not undone by a read that came just before it', async () => {
+    const { bucket, member } = await remembering();
+    const reading = member.read('report', {});
+    bucket.put(record(1, -5, 8));
+    observe(member, bucket);
+    expect(await reading).toBe(record(1, -5, 8));
+  });
+});

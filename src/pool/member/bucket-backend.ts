@@ -105,7 +105,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
           if (problem !== undefined) listener.report(new GraftError('BUCKET_SILENT', problem));
         },
         heard: (key, value, revision) => {
-          this.scheduleStore.refresh(key);
+          this.scheduleStore.observe(key, value, revision);
           const write = decodeObservedWrite(key.slice(pool.length + 1), value);
           if (write === undefined) return;
           this.#leaders?.observe(write);
@@ -130,7 +130,7 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
       },
       signal,
     );
-    this.scheduleStore.use(this.#bucket);
+    this.scheduleStore.use(this.#bucket, driver.batchSize);
   }
 
   get allTurnsMs(): number {

@@ -37,6 +37,7 @@ export class BucketScheduleStore implements WatchedScheduleStore {
   readonly #outdated = new Set<string>();
   readonly #closed = new AbortController();
   #isRefreshing = false;
+  #readsAtOnce = 1;
   #bucket: OpenBucket | undefined;
   #bucketId: number | undefined;
 
@@ -46,7 +47,8 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     this.#nextRequest = nextRequest;
   }
 
-  use(bucket: OpenBucket): void {
+  use(bucket: OpenBucket, readsAtOnce = 1): void {
+    this.#readsAtOnce = readsAtOnce;
     this.#bucket = bucket;
   }
 
@@ -63,6 +65,16 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     this.#watched.set(key, name);
     this.refresh(key);
     return () => this.#watched.delete(key);
+  }
+
+  /** A write that comes with its revision is stored. It needs no read, unless it shows that a newer record was lost. */
+  observe(key: string, value: Uint8Array, revision: number | undefined): void {
+    const name = this.#watched.get(key);
+    if (name === undefined) return;
+    const stored = { revision: revision ?? 0, text: new TextDecoder().decode(value), bucketId: this.#bucketId };
+    const newest = this.#known.get(name);
+    if (revision === undefined || (newest !== undefined && this.#isRolledBack(stored, newest))) this.refresh(key);
+    else this.#known.set(name, stored);
   }
 
   /** Reads a key soon, if it is that of a watched record. An observed value would not do: the bucket may reject it. */
@@ -84,9 +96,12 @@ export class BucketScheduleStore implements WatchedScheduleStore {
   }
 
   async read(name: string, waiting: Waiting): Promise<string | undefined> {
+    const before = this.#known.get(name);
     const { revision, value } = await this.#readKey(this.#keyOf(name), waiting);
     const stored = { revision, text: value && new TextDecoder().decode(value), bucketId: this.#bucketId };
     const newest = this.#known.get(name);
+    // The poll in the same round trip may have shown a later write.
+    if (newest !== undefined && newest !== before && newest.revision > revision) return newest.text;
     if (newest?.text !== undefined) {
       const isLost = revision === 0 ? await this.#isRecreated(newest, waiting) : this.#isRolledBack(stored, newest);
       if (isLost) {
@@ -105,16 +120,17 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     return await this.#write(name, known.revision, record, waiting);
   }
 
-  /** Has one request in flight, however many schedules there are. */
+  /** Has one round trip in flight, however many schedules there are. */
   async #readOutdated(): Promise<void> {
     const { signal } = this.#closed;
     this.#isRefreshing = true;
     while (this.#outdated.size > 0 && !signal.aborted) {
       await sleepUnlessAborted(this.#clock, REFRESH_DELAY_MS, signal);
-      for (const name of [...this.#outdated]) {
-        this.#outdated.delete(name);
+      for (const names = [...this.#outdated]; names.length > 0;) {
+        const batch = names.splice(0, this.#readsAtOnce);
+        for (const name of batch) this.#outdated.delete(name);
         // A request is repeated until it is answered, or the pool closes.
-        await this.read(name, { signal }).catch(() => undefined);
+        await Promise.allSettled(batch.map((name) => this.read(name, { signal })));
       }
     }
     this.#isRefreshing = false;
