@@ -29,7 +29,9 @@ export const postgres = {
       const results = [];
       for (const members of plan.memberCounts) {
         starts.push(...(await measureStart(servers, members, plan)));
-        results.push(...(await measureServices(servers, members, plan)));
+        for (const shardCounts of batchesOf(members, plan.shardCounts)) {
+          results.push(...(await measureServices(servers, members, { ...plan, shardCounts })));
+        }
       }
       const notes = [
         `The members of a service share ${PROCESSES} processes. A failover or handover ends when all the member's shards are led.`,
@@ -41,6 +43,11 @@ export const postgres = {
     }
   },
 };
+
+/** Many members with the most shards run by themselves. Beside the other services, they would overload two cores. */
+function batchesOf(members, shardCounts) {
+  return members > PROCESSES ? [shardCounts.slice(0, -1), shardCounts.slice(-1)] : [shardCounts];
+}
 
 /** The first start, in an empty database or bucket, of one system at a time. */
 async function measureStart(servers, members, { library, limitMs, shardCounts, progress }) {
@@ -64,7 +71,7 @@ async function measureStart(servers, members, { library, limitMs, shardCounts, p
 }
 
 /**
- * Runs all systems and shard counts at the same time, since they mostly wait.
+ * Runs all systems and these shard counts at the same time, since they mostly wait.
  * @returns the settings and the samples of each service.
  */
 async function measureServices(servers, members, plan) {
@@ -88,7 +95,10 @@ async function measureServices(servers, members, plan) {
   const atRandomTimes = (fault) => () =>
     inAll((result) => sleep(rng.next() * RENEWS_AFTER * limitMs).then(() => fault(result)));
 
-  await repeat('start', 1, () => inAll(({ service }) => service.start()));
+  await repeat('start', 1, async () => {
+    if (members <= PROCESSES) await inAll(({ service }) => service.start());
+    else for (const { service } of results) await service.start();
+  });
   await sleep(limitMs);
   await inAll(async (result) => {
     if (result.system !== 'jetstream') result.rates = await result.service.transactionRates(plan.idleMs);
