@@ -17,6 +17,8 @@ export interface Sharer {
 
 /** A member's place in the line for a free shard. */
 export interface Place {
+  /** The member at the head of the line. */
+  readonly first: Session | undefined;
   /** The number of members ahead of it. */
   readonly before: number;
   /** Whether it has its share while a member ahead of it has not. */
@@ -87,31 +89,25 @@ export class AssignmentRound {
 
   /** The first member in line, apart from those in `skipped`; `undefined` if there is none. */
   first(key: ShardKey, skipped: ReadonlySet<Session>): Session | undefined {
-    let first: Session | undefined;
-    let minScore = Number.POSITIVE_INFINITY;
-    this.#score(key, skipped, (session, score) => {
-      if (score > minScore || (score === minScore && session > (first ?? 0))) return;
-      first = session;
-      minScore = score;
-    });
-    return first;
+    return this.placeOf(key, 0, skipped).first;
   }
 
   /** A member that is not in line comes after all that are. */
   placeOf(key: ShardKey, own: Session, skipped: ReadonlySet<Session>): Place {
-    // Scores twice instead of collecting, since this runs for every free shard in every pass.
+    // This runs for every free shard in every pass, so the others are scored only once.
     let ownScore = Number.POSITIVE_INFINITY;
+    if (own !== 0) this.#score(key, skipped, (_, score) => (ownScore = score), own);
+    let first: Session | undefined;
     let minScore = Number.POSITIVE_INFINITY;
-    this.#score(key, skipped, (session, score) => {
-      if (session === own) ownScore = score;
-      minScore = Math.min(minScore, score);
-    });
     let before = 0;
     this.#score(key, skipped, (session, score) => {
       if (score < ownScore || (score === ownScore && session < own)) before += 1;
+      if (score > minScore || (score === minScore && session > (first ?? 0))) return;
+      first = session;
+      minScore = score;
     });
     const isBehind = (tier: number): boolean => ownScore >= tier && minScore < tier;
-    return { before, isFull: isBehind(FULL), isUnplanned: isBehind(UNPLANNED) };
+    return { first, before, isFull: isBehind(FULL), isUnplanned: isBehind(UNPLANNED) };
   }
 
   /** Counts a shard that nobody holds toward this member's share. */
@@ -124,7 +120,12 @@ export class AssignmentRound {
     stake.held += 1;
   }
 
-  #score(key: ShardKey, skipped: ReadonlySet<Session>, note: (session: Session, score: number) => void): void {
+  #score(
+    key: ShardKey,
+    skipped: ReadonlySet<Session>,
+    note: (session: Session, score: number) => void,
+    only?: Session,
+  ): void {
     const division = this.#divisionOf(key);
     if (division === undefined) return;
     const { stakes, level, extra, owners } = division;
@@ -132,7 +133,7 @@ export class AssignmentRound {
     const isFailing = this.#ledger.isFailing(key);
     for (const { sharer, held, cap } of stakes) {
       const { session, refused, offer } = sharer;
-      if (skipped.has(session) || refused.has(key)) continue;
+      if (session !== (only ?? session) || skipped.has(session) || refused.has(key)) continue;
       let tier = held >= cap ? PAUSED : 0;
       if (isFailing) {
         // It has no place in the division, so it goes to whoever holds the fewest.

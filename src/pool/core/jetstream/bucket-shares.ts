@@ -242,13 +242,13 @@ export class BucketShares {
     const isHandedOver =
       entry.record?.isFree === true && !hasLapsed && view.round.first(shard.key, former) !== undefined;
     const skipped = isHandedOver ? former : new Set<Session>();
-    const { before, isFull, isUnplanned } = view.round.placeOf(shard.key, own.session, skipped);
+    const { first, before, isFull, isUnplanned } = view.round.placeOf(shard.key, own.session, skipped);
     // A member that has its share leaves the shard to others, unless nobody takes it.
     const waitMs = before * TURN_MS + (isFull ? settings.promiseMs : 0);
     // In a new bucket, the member for which the shard is planned may have started later, and still be waiting (rule J12).
     const turnsFromMs = this.#turnsFromMs + (isUnplanned && !isFull ? settings.promiseMs : 0);
     const dueMs = before === 0 ? openMs : Math.max(openMs, turnsFromMs) + waitMs;
-    view.round.assign(shard.key, nowMs >= dueMs ? own.session : (view.round.first(shard.key, skipped) ?? 0));
+    view.round.assign(shard.key, nowMs >= dueMs ? own.session : (first ?? 0));
     return { vacantSinceMs, dueMs, isFirst: before === 0 };
   }
 
