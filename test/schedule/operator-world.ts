@@ -113,7 +113,11 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
           checkWrite(text);
           values.push({ revision: ++revisions, text });
           for (const [other, its] of mutant === 'a leader is not told of writes' ? [] : stores) {
-            its.setTimer(upTo(100), () => other.refresh(KEY, Buffer.from(text)));
+            // As on JetStream, or as on PostgreSQL, where a poll has the revision.
+            const revision = seed % 8 < 4 ? undefined : revisions;
+            its.setTimer(revision === undefined ? upTo(100) : 50, () =>
+              other.observe(KEY, Buffer.from(text), revision),
+            );
           }
           return { kind: 'written', revision: revisions };
         }),

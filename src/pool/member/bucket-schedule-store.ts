@@ -12,6 +12,7 @@ import { decodeIdentity, IDENTITY_KEY, scheduleKey } from '../wire/bucket-json.j
 const RESEND_MS = 1_000;
 /** Lets the bucket store a write that was only observed, and limits the reads for a busy schedule. */
 const REFRESH_DELAY_MS = 200;
+/** Unless the driver sends its requests in batches. */
 const READS_AT_ONCE = 32;
 /** Beyond this, a record that is not watched is forgotten. */
 const MAX_KNOWN = 200_000;
@@ -46,6 +47,7 @@ export class BucketScheduleStore implements WatchedScheduleStore {
   readonly #outdated = new Map<string, Uint8Array | undefined>();
   readonly #closed = new AbortController();
   #isRefreshing = false;
+  #readsAtOnce = READS_AT_ONCE;
   #bucket: Bucket | undefined;
   #bucketId: number | undefined;
 
@@ -59,7 +61,8 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     return Math.min(this.#bucket?.longestValue ?? MAX_RECORD_LENGTH, MAX_RECORD_LENGTH);
   }
 
-  use(bucket: Bucket): void {
+  use(bucket: Bucket, readsAtOnce: number = READS_AT_ONCE): void {
+    this.#readsAtOnce = readsAtOnce;
     this.#bucket = bucket;
   }
 
@@ -77,10 +80,20 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     return () => this.#watched.delete(name);
   }
 
-  /** Reads a key soon, if it is that of a remembered record. The observed value would not do: the bucket may reject it. */
-  refresh(key: string, observed: Uint8Array): void {
+  /**
+   * Receives a write to any key. One that comes with its revision is stored, and needs no read unless it shows that a newer
+   * record was lost. The bucket may still reject any other.
+   */
+  observe(key: string, value: Uint8Array, revision?: number): void {
     const name = key.startsWith(this.#keyOf('')) ? key.slice(this.#keyOf('').length) : '';
-    if (this.#watched.has(name) || this.#known.has(name)) this.#readSoon(name, observed);
+    const newest = this.#known.get(name);
+    if (newest === undefined ? !this.#watched.has(name) : newest.revision === revision) return;
+    const stored = { revision: revision ?? 0, text: textOf(value), bucketId: this.#bucketId };
+    if (revision === undefined || (newest && this.#isRolledBack(stored, newest))) this.#readSoon(name, value);
+    else {
+      this.#remember(name, stored);
+      this.#forgetIfTakenOver(name);
+    }
   }
 
   /** Call this when writes may have been missed or lost. */
@@ -95,9 +108,12 @@ export class BucketScheduleStore implements WatchedScheduleStore {
 
   async read(name: string, waiting: Waiting): Promise<string | undefined> {
     this.#outdated.delete(name);
+    const before = this.#known.get(name);
     const { revision, value } = await this.#readKey(this.#keyOf(name), waiting);
     const stored = { revision, text: textOf(value), bucketId: this.#bucketId };
     const newest = this.#known.get(name);
+    // The poll in the same round trip may have shown a later write.
+    if (newest !== undefined && newest !== before && newest.revision > revision) return newest.text;
     if (newest?.text !== undefined) {
       const isLost = revision === 0 ? await this.#isRecreated(newest, waiting) : this.#isRolledBack(stored, newest);
       if (isLost) {
@@ -140,12 +156,12 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     this.#isRefreshing = true;
     while (this.#outdated.size > 0 && !signal.aborted) {
       await sleepUnlessAborted(this.#clock, REFRESH_DELAY_MS, signal);
-      await forEachAtOnce([...this.#outdated.keys()], READS_AT_ONCE, async (name) => {
+      await forEachAtOnce([...this.#outdated.keys()], this.#readsAtOnce, async (name) => {
         const [observed, known] = [textOf(this.#outdated.get(name)), this.#known.get(name)?.text];
         if (!this.#outdated.delete(name) || (observed !== undefined && observed === known)) return;
         // A request is repeated until it is answered, or the pool closes.
-        const text = await this.read(name, { signal }).catch(() => known);
-        if (!this.#watched.has(name) && tokenOf(text) > tokenOf(this.#sent.get(name))) this.#forget(name);
+        await this.read(name, { signal }).catch(() => undefined);
+        this.#forgetIfTakenOver(name);
       });
     }
     this.#isRefreshing = false;
@@ -156,6 +172,11 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     this.#watched.get(name)?.(value.text);
     if (this.#known.size <= MAX_KNOWN) return;
     this.#forget(this.#known.keys().find((each) => !this.#watched.has(each)) ?? '');
+  }
+
+  #forgetIfTakenOver(name: string): void {
+    if (this.#watched.has(name)) return;
+    if (tokenOf(this.#known.get(name)?.text) > tokenOf(this.#sent.get(name))) this.#forget(name);
   }
 
   #forget(name: string): void {
