@@ -55,13 +55,13 @@ class Bucket {
       },
     });
     store.noteBucketId(this.id);
-    store.watch('report');
+    store.watch('report', () => undefined);
     await this.clock.advance(1_000);
     return store;
   }
 
   async refresh(store: BucketScheduleStore): Promise<void> {
-    store.refresh(KEY);
+    store.observe(KEY, new TextEncoder().encode("a write"));
     await this.clock.advance(1_000);
   }
 }
