@@ -221,7 +221,7 @@ export function parseTime(name: string, time: Date | string): number {
   throw invalidOption(
     name,
     time,
-    'give a date and time with its zone, such as 2027-01-31T03:00:00Z or 2027-01-31T04:00+01:00',
+    'give a valid Date, or a date and time with its zone, such as 2027-01-31T03:00:00Z or 2027-01-31T04:00+01:00',
   );
 }
 

@@ -100,7 +100,7 @@ export function unconfirmedTrigger(schedule: string, reason: string): GraftError
 }
 
 export function stillScheduled(schedule: string): GraftError {
-  const advice = 'take it out of every instance first, or pause it';
+  const advice = 'take it out of every instance first';
   return new GraftError(
     'INVALID_OPTION',
     `schedule ${schedule} is not removed, since an instance still has it: ${advice}`,
@@ -114,16 +114,23 @@ export function upgradeNeeded(schedule: string, who: string): GraftError {
 
 /** @param names those that exist. */
 export function unknownSchedule(schedule: string, names: readonly string[]): GraftError {
-  const meant = nearestName(schedule, names);
-  const more = names.length > MAX_NAMED ? ' and more' : '';
-  const known =
-    names.length === 0
-      ? 'give a name that was passed to schedule()'
-      : `there are ${names.slice(0, MAX_NAMED).join(', ')}${more}`;
-  return new GraftError(
-    'INVALID_OPTION',
-    `there is no schedule ${schedule}: ${meant === undefined ? known : `did you mean ${meant}?`}`,
-  );
+  if (names.some((name) => name.startsWith(`${schedule}.`))) {
+    return new GraftError('INVALID_OPTION', `${schedule} is a group: name one of its schedules, as ${schedule}.ID`);
+  }
+  // Their common prefix would make any two schedules of a group look alike.
+  const prefix = schedule.slice(0, schedule.indexOf('.') + 1);
+  const ids = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length));
+  const meant =
+    ids.length > 0
+      ? nearestName(schedule.slice(prefix.length), ids)?.replace(/^/, prefix)
+      : nearestName(schedule, names);
+  const known = `there are ${names.slice(0, MAX_NAMED).join(', ')}${names.length > MAX_NAMED ? ' and more' : ''}`;
+  const advice = meant
+    ? `did you mean ${meant}?`
+    : names.length > 0
+      ? known
+      : 'give a name that was passed to schedule()';
+  return new GraftError('INVALID_OPTION', `there is no schedule ${schedule}: ${advice}`);
 }
 
 /** The response to the command `status`. */

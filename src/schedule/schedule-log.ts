@@ -88,9 +88,12 @@ export class ScheduleLog {
   }
 
   abandoned({ run, isTooLate }: AbandonedRun): void {
-    const why = isTooLate
-      ? `has waited over ${this.#options.policy.repeatWithinMs} ms for attempt ${run.attempt + 1}`
-      : `was interrupted in attempt ${run.attempt}`;
+    const { repeatWithinMs, sinceMs = run.atMs } = this.#options.policy;
+    const late =
+      run.atMs < sinceMs
+        ? 'is older than since'
+        : `has waited over ${repeatWithinMs} ms for attempt ${run.attempt + 1}`;
+    const why = isTooLate ? late : `was interrupted in attempt ${run.attempt}`;
     const text = `${this.#subject(run)} ${why}, and is not repeated`;
     this.report(new GraftError('RUN_SKIPPED', `${text}: check what it has left undone`));
   }

@@ -105,3 +105,10 @@ test('the leader of a replica has the same calls and the event, and a follower s
   await expect(leader.schedules.pause('reprot')).rejects.toThrow(/did you mean report/);
   await world.settled(Promise.all([...maps.map((map) => map.close()), ...calls]));
 });
+
+test('a Date in place of the options is refused, and not taken for a plain trigger', async () => {
+  const { follower } = await startPool();
+  await expect(follower.trigger('report', new Date(EPOCH_MS))).rejects.toThrow(
+    /give it an object, { signal, scheduledAt }/,
+  );
+});

@@ -131,6 +131,7 @@ test('since also ends the retries of a run from before it', async () => {
   first.pool.setSchedules('digest', [{ ...tenants(1)[0], since: '2024-01-01T00:00:25Z' }]);
   await until(45);
   expect(secondsOf('t1')).toEqual([20, 40]);
+  expect(first.errors.at(-1).message).toMatch(/is older than since, and is not repeated/);
 });
 
 test.each([
@@ -210,7 +211,7 @@ test('any member operates a schedule of a group, and the status summarizes the g
   expect(await sim.run(pool.trigger('digest.t7'))).toEqual(new Date(EPOCH_MS + 20_000));
   await until(27);
   expect([secondsOf('t7'), secondsOf('t9')]).toEqual([[20, 20], []]);
-  await expect(sim.run(pool.trigger('digest.t77x'))).rejects.toThrow(/did you mean digest\.t7\?/);
+  await expect(sim.run(pool.trigger('digest.t17x'))).rejects.toThrow(/did you mean digest\.t17\?/);
 });
 
 test('invalid calls are refused, and a refused list keeps the old one', async () => {
@@ -235,4 +236,10 @@ test('invalid calls are refused, and a refused list keeps the old one', async ()
   }
   await until(21);
   expect(secondsOf('t1')).toEqual([20]);
+});
+
+test("the group's name, or a tenant that is not listed, is not taken for a misspelling of another tenant", async () => {
+  const { sim, first } = await start(['a'], tenants(3));
+  await expect(sim.run(first.pool.schedules.pause('digest'))).rejects.toThrow(/digest is a group/);
+  await expect(sim.run(first.pool.trigger('digest.t4'))).rejects.toThrow(/no schedule digest.t4: there are/);
 });

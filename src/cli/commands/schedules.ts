@@ -156,7 +156,7 @@ async function operate(call: CommandCall, target: Target): Promise<number> {
     const lines = scheduleLines(schedules, terminal, omittedSchedules, 'table');
     terminal.result(
       { schedules, omittedSchedules },
-      lines.length > 0 ? lines.slice(0, -1) : ['there are no schedules'],
+      lines.length > 0 ? lines.slice(0, -1) : ['there are no schedules: check the name of the pool or cluster'],
     );
   } else if (action === 'runs') {
     const schedule = nameIn(words, target.defaultName(call));
