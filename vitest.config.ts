@@ -82,7 +82,7 @@ const expensive = [
   'test/kv/{client/write-ids,server/https,server/tokens}.test.ts',
   'test/map/{calls/key-updates,clock-steps}.test.ts',
   'test/package/ensure.test.ts',
-  'test/pool/buckets/jetstream/{command-line,missed-claims,refusals,routing,shards,tenants}.test.ts',
+  'test/pool/buckets/jetstream/{command-line,missed-claims,refusals,routing,schedule-controls,shards,tenants}.test.ts',
   'test/pool/core/{foreign-worlds,jetstream/{many-elections,shares,worlds},mutants/shares,rules/many-shards}.test.ts',
   'test/pool/member/{balance,running-work,slow-work}.test.ts',
   'test/pool/storage/kills.test.ts',

@@ -2,7 +2,6 @@
 // appears meanwhile cannot start a run without seeing it.
 import { causeText, GraftError } from '../base/errors.js';
 import { isClusterName } from '../base/names.js';
-import { nearestName } from '../base/options.js';
 import { type Clock, calendarMs } from '../runtime/clock.js';
 import { forEachAtOnce } from '../runtime/concurrency.js';
 import { parseScheduleRecord } from './core/record-json.js';
@@ -11,7 +10,7 @@ import { isRemoved, type ScheduleStatus } from './core/schedule.js';
 import { statusOf } from './core/schedule-status.js';
 import type { TriggerOutcome } from './core/trigger.js';
 import type { ScheduleStore, WatchedScheduleStore } from './options.js';
-import { type TriggerCall, unconfirmedTrigger, unknownSchedule } from './remote-trigger.js';
+import { nearestSchedule, type TriggerCall, unconfirmedTrigger, unknownSchedule } from './remote-trigger.js';
 import { StoredRecord, withStoreTimeout } from './stored-record.js';
 
 const READS_AT_ONCE = 100;
@@ -23,6 +22,8 @@ export interface DirectAccess {
   readonly store?: ScheduleStore | undefined;
   /** The schedules that some instance is known to have. */
   readonly names: () => readonly string[];
+  /** Whether every instance has told its names. */
+  readonly isComplete?: boolean;
 }
 
 /** Implements `TriggerRoute.withoutLeader`. */
@@ -44,11 +45,11 @@ export async function withoutLeader(
   if (known.includes(schedule)) throw error;
   const stored = bucket === undefined ? [] : await storedNames(bucket, clock, signal);
   const names = [...new Set([...known, ...stored])].filter((name) => name !== schedule);
-  // A request for a run waits for a leader, unless the schedule has never had one.
-  const needsLeader = !mayBypass(command, error) && stored.includes(schedule);
-  // Without a bucket, other instances may have schedules that this one does not know.
-  const mayExist = stored.length === 0 && command !== 'remove' && nearestName(schedule, names) === undefined;
-  throw needsLeader || mayExist ? error : unknownSchedule(schedule, names);
+  const needsLeader = !mayBypass(command, error);
+  if (needsLeader && stored.includes(schedule)) throw error;
+  // An instance that is restarting may have a schedule that is unknown here, with a store of its own.
+  const isCertain = access.isComplete || command === 'remove' || (stored.length > 0 && !needsLeader);
+  throw isCertain || nearestSchedule(schedule, names) !== undefined ? unknownSchedule(schedule, names) : error;
 }
 
 /** The status of every record in a bucket. */
@@ -70,7 +71,8 @@ export async function listStored(
 function mayBypass(command: TriggerCall['command'], { code }: GraftError): boolean {
   if (command === 'trigger' || typeof command === 'number') return false;
   if (code === 'NO_LEADER' || code === 'INVALID_OPTION') return true;
-  return command !== 'remove' && (code === 'NO_ANSWER' || (code === 'UPGRADE_NEEDED' && command !== 'pause'));
+  if (command === 'remove') return false;
+  return code === 'NO_ANSWER' || code === 'SCHEDULE_BLOCKED' || (code === 'UPGRADE_NEEDED' && command !== 'pause');
 }
 
 /** Resolves with `undefined` if the store has no such schedule. */

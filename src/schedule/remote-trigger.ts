@@ -15,6 +15,8 @@ export const TRIGGER_RESPONSE_MS = 2_000;
 const NO_LEADER_MS = 10_000;
 const RETRY_MS = 200;
 const MAX_NAMED = 10;
+/** Comparing a name with more others would block the event loop. */
+const MAX_COMPARED = 500;
 /** The errors after which nothing was recorded. */
 const REFUSALS = [
   'INVALID_OPTION',
@@ -117,13 +119,7 @@ export function unknownSchedule(schedule: string, names: readonly string[]): Gra
   if (names.some((name) => name.startsWith(`${schedule}.`))) {
     return new GraftError('INVALID_OPTION', `${schedule} is a group: name one of its schedules, as ${schedule}.ID`);
   }
-  // Their common prefix would make any two schedules of a group look alike.
-  const prefix = schedule.slice(0, schedule.indexOf('.') + 1);
-  const ids = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length));
-  const meant =
-    ids.length > 0
-      ? nearestName(schedule.slice(prefix.length), ids)?.replace(/^/, prefix)
-      : nearestName(schedule, names);
+  const meant = nearestSchedule(schedule, names);
   const known = `there are ${names.slice(0, MAX_NAMED).join(', ')}${names.length > MAX_NAMED ? ' and more' : ''}`;
   const advice = meant
     ? `did you mean ${meant}?`
@@ -131,6 +127,15 @@ export function unknownSchedule(schedule: string, names: readonly string[]): Gra
       ? known
       : 'give a name that was passed to schedule()';
   return new GraftError('INVALID_OPTION', `there is no schedule ${schedule}: ${advice}`);
+}
+
+export function nearestSchedule(schedule: string, names: readonly string[]): string | undefined {
+  if (names.length > MAX_COMPARED) return undefined;
+  // Their common prefix would make any two schedules of a group look alike.
+  const prefix = schedule.slice(0, schedule.indexOf('.') + 1);
+  const ids = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length));
+  if (ids.length === 0) return nearestName(schedule, names);
+  return nearestName(schedule.slice(prefix.length), ids)?.replace(/^/, prefix);
 }
 
 /** The response to the command `status`. */
@@ -141,10 +146,9 @@ export function statusOutcome(
 ): TriggerOutcome {
   const status = all.find(({ name }) => name === schedule);
   if (status === undefined) throw unknownSchedule(schedule, names());
-  if ((status.runs ?? status.problem) === undefined) {
-    throw new GraftError('BUSY', `the leader has not read the record of schedule ${schedule} yet: try again`);
-  }
-  return { status: JSON.stringify(status) };
+  if (status.runs !== undefined) return { status: JSON.stringify(status) };
+  if (status.problem !== undefined) throw new GraftError('SCHEDULE_BLOCKED', status.problem);
+  throw new GraftError('BUSY', `the leader has not read the record of schedule ${schedule} yet: try again`);
 }
 
 /** Never rejects. */

@@ -84,9 +84,11 @@ export class ScheduleGroup {
     return scheduler;
   }
 
-  /** The status of one schedule, with its history. */
+  /** The status of one schedule, with its history. Every member can tell whether its entry is valid. */
   detailsOf(id: string): ScheduleStatus {
-    return { ...this.#statusOf(id), runs: this.#active.get(id)?.scheduler?.runs() };
+    const [status, settings] = [this.#statusOf(id), this.has(id) && this.#settingsOf(id)];
+    const problem = settings instanceof GraftError ? publishedText(settings) : status.problem;
+    return { ...status, problem, runs: this.#active.get(id)?.scheduler?.runs() };
   }
 
   #statusOf(id: string): ScheduleStatus {

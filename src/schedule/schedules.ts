@@ -105,7 +105,7 @@ export class Schedules {
   /** What this instance tells other processes. They merge the shards of a group. */
   published(): readonly ShardStatus[] {
     const shards = [...this.#groups.values()].flatMap((group) => group.status());
-    return [...[...this.#registered.keys()].map((name) => this.#statusOf(name)), ...shards];
+    return [...[...this.#registered.keys()].map((name) => this.statusOf(name)), ...shards];
   }
 
   has(name: string): boolean {
@@ -117,16 +117,9 @@ export class Schedules {
     return [...this.#registered.keys(), ...[...this.#groups.values()].flatMap((group) => group.names())];
   }
 
-  /** Those whose records are not in the pool's bucket. */
-  namesWithOwnStore(): readonly string[] {
-    return this.names().filter((name) => {
-      return (this.#registered.get(name) ?? this.#groups.get(splitName(name)[0]))?.store !== this.#owner.store;
-    });
-  }
-
-  /** The status of each schedule, as far as this instance knows it. */
-  list(): readonly ScheduleStatus[] {
-    return this.names().map((name) => this.#statusOf(name));
+  /** Whether its record is not in the pool's bucket. */
+  hasOwnStore(name: string): boolean {
+    return (this.#registered.get(name) ?? this.#groups.get(splitName(name)[0]))?.store !== this.#owner.store;
   }
 
   /**
@@ -155,9 +148,9 @@ export class Schedules {
   /** Like {@link trigger}, but also returns the status of the schedule, and takes the command `status`. */
   async serve(name: string, options: RequestOptions): Promise<TriggerOutcome> {
     if (options.command === 'status')
-      return statusOutcome(name, this.has(name) ? [this.#statusOf(name)] : [], () => this.names());
+      return statusOutcome(name, this.has(name) ? [this.statusOf(name)] : [], () => this.names());
     const scheduledAtMs = (await this.trigger(name, options)).getTime();
-    return { scheduledAtMs, status: JSON.stringify(this.#statusOf(name)) };
+    return { scheduledAtMs, status: JSON.stringify(this.statusOf(name)) };
   }
 
   /** Settles as `lead()` does. */
@@ -234,7 +227,8 @@ export class Schedules {
     group.setList(schedules);
   }
 
-  #statusOf(name: string): ScheduleStatus {
+  /** As far as this instance knows it. */
+  statusOf(name: string): ScheduleStatus {
     const [schedule, scheduler] = [this.#registered.get(name), this.#leading.get(name)];
     const [group, id] = splitName(name);
     const ofGroup = schedule === undefined ? this.#groups.get(group)?.detailsOf(id) : undefined;

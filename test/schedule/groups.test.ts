@@ -4,6 +4,7 @@ import { VoterClient } from '../../src/pool/client/pool-client.js';
 import { poolVerdict } from '../../src/pool/client/pool-verdict.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { electionsOf, shardOf } from '../../src/schedule/group-list.js';
+import { unknownSchedule } from '../../src/schedule/remote-trigger.js';
 import { NodeClock } from '../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
 import { PoolSim } from '../pool/pool-sim.js';
@@ -242,4 +243,22 @@ test("the group's name, or a tenant that is not listed, is not taken for a missp
   const { sim, first } = await start(['a'], tenants(3));
   await expect(sim.run(first.pool.schedules.pause('digest'))).rejects.toThrow(/digest is a group/);
   await expect(sim.run(first.pool.trigger('digest.t4'))).rejects.toThrow(/no schedule digest.t4: there are/);
+});
+
+test('list() shows an invalid entry, and one that its owner does not have yet, on any member', async () => {
+  const { sim, join, until } = await start(['a'], tenants(2));
+  const { pool } = await join('b', [{ id: 't1', pattern: 'never' }, ...tenants(9).slice(1)]);
+  await sim.run(pool.drain());
+  await until(25);
+  const listed = await sim.run(pool.schedules.list());
+  expect(listed.map(({ problem }) => problem?.match(/"never"|no schedule/)?.[0]).slice(0, 3)).toEqual([
+    '"never"',
+    undefined,
+    'no schedule',
+  ]);
+});
+
+test('no name is suggested among thousands, since that would block the event loop', () => {
+  const names = tenants(10_000).map(({ id }) => `digest.tenant-${id}`);
+  expect(unknownSchedule('digest.tenant-t1x', names).message).not.toMatch(/did you mean/);
 });

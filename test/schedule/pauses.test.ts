@@ -48,7 +48,7 @@ test('an interrupted run waits too. A trigger repeats it, and a request that wou
   one.kill();
   const two = stage.start({ pattern: every(100) }).elect();
   await stage.until(250);
-  expect([stage.started, await two.command(50), await two.trigger()]).toEqual([[100], 'BUSY', 100]);
+  expect([stage.started, await two.command(50), await two.trigger()]).toEqual([[100], 'SCHEDULE_BLOCKED', 100]);
   await stage.until(251);
   expect(two.history).toEqual(['100 finished 2']);
 });
@@ -95,4 +95,10 @@ test('a pattern that changes during a pause makes up nothing', async () => {
   await two.command('resume');
   await stage.until(411);
   expect([stage.started, two.codes]).toEqual([[100, 410], []]);
+});
+
+test('release 2.0 can read the record of a resumed schedule, also while runs from before the pause are due', async () => {
+  const { stage, one } = await pausedAt(250, { job: (_run, it) => it.work(500_000) });
+  await one.command('resume');
+  expect(JSON.parse(stage.store.text)).toMatchObject({ token: 1, pauses: [expect.any(Array)] });
 });

@@ -93,3 +93,24 @@ test('a time in the future and an eleventh request are refused, and the others a
   const results = await Promise.all([102, ...range(1, 11)].map((second) => one.command(second)));
   expect(results).toEqual(['INVALID_OPTION', ...range(1, 10), 'BUSY']);
 });
+
+test('a trigger during a retry or a rerun gives the failed time no second key', async () => {
+  const job = (run, it) => it.work(5_000).then(() => run.attempt < 3 && fail());
+  const { stage, one } = await leading({ retries: 1, job }, 117);
+  expect(await one.trigger()).toBe(100);
+  await stage.until(150);
+  expect(await one.trigger()).toBe(100);
+  await stage.until(152);
+  expect(await one.trigger()).toBe(100);
+  await stage.until(190);
+  expect(one.history).toEqual(['100 finished 3']);
+});
+
+test('after a backfill, the latest failure still shows, and is what a trigger runs', async () => {
+  const { stage, one } = await leading({ job: (run) => !run.isManual && fail() }, 250);
+  await one.command(100);
+  await stage.until(251);
+  expect([one.status.error, await one.trigger()]).toEqual(['down', 200]);
+  await stage.until(252);
+  expect([one.status.error, await one.trigger()]).toEqual([undefined, 252]);
+});

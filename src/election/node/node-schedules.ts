@@ -33,7 +33,10 @@ export function nodeScheduleAccess(
   return {
     async list() {
       ledTerm('list');
-      return schedules.list().toSorted(byScheduleName);
+      return schedules
+        .names()
+        .map((name) => schedules.statusOf(name))
+        .sort(byScheduleName);
     },
     async send(schedule, command, { store, signal = new AbortController().signal }) {
       if (command !== 'remove') {

@@ -5,7 +5,7 @@ import { byScheduleName } from '../../schedule/core/schedule-status.js';
 import type { TriggerOutcome } from '../../schedule/core/trigger.js';
 import { listStored, withoutLeader } from '../../schedule/direct-access.js';
 import { electionsOf } from '../../schedule/group-list.js';
-import { stillScheduled, type TriggerCall, triggerOnLeader, unknownSchedule } from '../../schedule/remote-trigger.js';
+import { stillScheduled, type TriggerCall, triggerOnLeader } from '../../schedule/remote-trigger.js';
 import { isElectionName, type PoolName } from '../core/ids.js';
 import { type TriggerAddressee, TriggerSender } from '../trigger-sender.js';
 import type { PoolClient } from './pool-client.js';
@@ -35,16 +35,13 @@ export async function triggerInPool(client: PoolClient, pool: PoolName, call: Tr
     throw new GraftError('NO_LEADER', `nobody leads schedule ${schedule} in pool ${pool}: see graft status`);
   };
   const bypass = async (error: GraftError): Promise<TriggerOutcome> => {
-    const { records: bucket } = client;
-    const isLeaderless = error.code === 'NO_LEADER';
-    if (isLeaderless && command === 'remove' && names().includes(schedule)) throw stillScheduled(schedule);
     // The overview has all schedules, except those of a drained member, which has left its elections.
-    const isComplete = overview?.memberCount && !overview.members.some(({ isDraining }) => isDraining);
-    const isUnknown = isLeaderless && !hasSeenElection && !names().includes(schedule);
-    if (command !== 'remove' && isComplete && isUnknown && !(await bucket?.names({ signal }))?.length)
-      throw unknownSchedule(schedule, names());
-    const known = (): string[] => (hasSeenElection && command !== 'remove' ? [schedule] : names());
-    return await withoutLeader({ bucket, names: known }, call, error).catch((failure: unknown) => {
+    const hasDrained = overview?.members.some(({ isDraining }) => isDraining) === true;
+    const isWanted = hasSeenElection || names().includes(schedule);
+    if (command === 'remove' && error.code === 'NO_LEADER' && isWanted) throw stillScheduled(schedule);
+    const isComplete = Boolean(overview?.memberCount) && !hasDrained;
+    const access = { bucket: client.records, names: () => (hasSeenElection ? [schedule] : names()), isComplete };
+    return await withoutLeader(access, call, error).catch((failure: unknown) => {
       throw client.refusal ?? failure;
     });
   };
@@ -54,7 +51,7 @@ export async function triggerInPool(client: PoolClient, pool: PoolName, call: Tr
   );
 }
 
-/** Does what `Pool.schedules.list` does. Only a leader knows why it is blocked, so its report of that counts. */
+/** Does what `Pool.schedules.list` does. A leader's report counts, since only it knows its store, and why it is blocked. */
 export async function listInPool(client: PoolClient, pool: PoolName, signal: AbortSignal): Promise<ListedSchedules> {
   const { schedules = [], omittedSchedules = 0 } = await client.overview(pool, { timeoutMs: QUERY_TIMEOUT_MS, signal });
   if (client.records === undefined) return { schedules, omittedSchedules };
@@ -65,6 +62,6 @@ export async function listInPool(client: PoolClient, pool: PoolName, signal: Abo
   const reported = schedules.filter(
     ({ name, counts }) => !counts || !stored.some((each) => each.name.startsWith(`${name}.`)),
   );
-  const all = [...reported, ...stored, ...reported.filter(({ problem }) => problem !== undefined)];
+  const all = [...reported, ...stored, ...reported.filter(({ problem, runs }) => problem ?? runs)];
   return { schedules: [...new Map(all.map((status) => [status.name, status])).values()].sort(byScheduleName) };
 }

@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
+import { causeText, GraftError } from '../../base/errors.js';
 import type { Clock } from '../../runtime/clock.js';
 import { forEachAtOnce } from '../../runtime/concurrency.js';
-import { ChildSignal, untilAborted, type Waiting } from '../../runtime/timeouts.js';
+import { ChildSignal, nextTurn, untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import type { ScheduleStatus } from '../../schedule/core/schedule.js';
 import { parseScheduleStatus } from '../../schedule/core/schedule-json.js';
 import { byScheduleName } from '../../schedule/core/schedule-status.js';
@@ -82,10 +82,21 @@ export class PoolTriggers implements ScheduleAccess {
     try {
       stop.signal.throwIfAborted();
       const stored = member.scheduleStore && (await listStored(member.scheduleStore, clock, stop.signal));
-      const listed = new Map([...schedules.list(), ...(stored ?? [])].map((status) => [status.name, status]));
-      await forEachAtOnce(schedules.namesWithOwnStore(), QUERIES_AT_ONCE, async (name) => {
-        const status = parseScheduleStatus((await this.send(name, 'status', { signal })).status);
-        if (status !== undefined) listed.set(name, status);
+      const listed = new Map(stored?.map((status) => [status.name, status]));
+      const askLeader = (name: string): Promise<Partial<ScheduleStatus> | undefined> =>
+        this.send(name, 'status', { signal }).then(
+          ({ status }) => parseScheduleStatus(status),
+          (error: unknown) => ({ problem: causeText(error) }),
+        );
+      await forEachAtOnce(schedules.names(), QUERIES_AT_ONCE, async (name) => {
+        // Checking the patterns of a large group at once would block the event loop.
+        await nextTurn(clock);
+        const [own, known] = [
+          schedules.statusOf(name),
+          schedules.hasOwnStore(name) ? await askLeader(name) : listed.get(name),
+        ];
+        stop.signal.throwIfAborted();
+        listed.set(name, { ...own, ...known, problem: own.problem ?? known?.problem });
       });
       return [...listed.values()].sort(byScheduleName);
     } finally {

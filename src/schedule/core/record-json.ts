@@ -19,7 +19,7 @@ export function encodeScheduleRecord(record: ScheduleRecord, maxBytes: number = 
   const stored = { ...record, queue, pauses, last: retryAtMs === undefined ? last : { ...last, state: 'interrupted' } };
   const encode = (changes: object): string => {
     const fields = { ...stored, ...changes };
-    return JSON.stringify((pausedMs ?? queue ?? pauses) === undefined ? fields : { needs: NEEDS, record: fields });
+    return JSON.stringify((pausedMs ?? queue) === undefined ? fields : { needs: NEEDS, record: fields });
   };
   for (let runs = record.runs ?? []; runs.length > 0; runs = withoutOldest(runs)) {
     const text = encode({ runs: runs.map(encodePastRun) });

@@ -1,7 +1,15 @@
 // What an operator's request changes in the record of a schedule.
 import { withResumption } from './pauses.js';
+import { newestRun } from './run-history.js';
 import { awaitsAttempt } from './run-rules.js';
-import { revised, type ScheduleLeader, type ScheduleRecord, type Timetable, unlessFuture } from './schedule.js';
+import {
+  type RunStatus,
+  revised,
+  type ScheduleLeader,
+  type ScheduleRecord,
+  type Timetable,
+  unlessFuture,
+} from './schedule.js';
 
 /** A number is the scheduled time to run the job for. With `trigger`, the leader chooses the time. */
 export type ScheduleCommand = 'trigger' | 'pause' | 'resume' | number;
@@ -10,7 +18,7 @@ const MAX_REQUESTS = 8;
 const MAX_QUEUED = 10;
 
 export interface Refusal {
-  readonly code: 'INVALID_OPTION' | 'BUSY';
+  readonly code: 'INVALID_OPTION' | 'BUSY' | 'SCHEDULE_BLOCKED';
   readonly reason: string;
 }
 
@@ -31,12 +39,16 @@ export function withRequests(
   if (unknownIds(record, ids).length === 0) return revised(record, {});
   const { last, queue = [] } = record;
   const isHeld = record.pausedMs !== undefined && awaitsAttempt(record);
+  // The operator means the run that is being tried again. An extra run would do its work under another key.
+  if (command === 'trigger' && last?.state === 'running' && last.attempt > 1) return withIds(record, ids, last.atMs);
   // With a single attempt, the user would rather lose an interrupted run than have it repeated.
-  const needsRerun = isHeld || last?.state === 'failed' || (last?.state === 'abandoned' && policy.maxAttempts > 1);
-  const atMs = command !== 'trigger' ? command : needsRerun ? last?.atMs : undefined;
+  const needsRerun = (run: RunStatus | undefined): boolean =>
+    run?.state === 'failed' || (run?.state === 'abandoned' && policy.maxAttempts > 1);
+  const rerun = isHeld ? last : [last, newestRun(record, wallMs)].find(needsRerun);
+  const atMs = command === 'trigger' ? rerun?.atMs : command;
   if (isHeld && atMs !== last?.atMs) {
     return {
-      code: 'BUSY',
+      code: 'SCHEDULE_BLOCKED',
       reason: 'it is paused, and its last run is unfinished: resume it, or trigger that run first',
     };
   }

@@ -12,6 +12,13 @@ export function runsOf({ last, runs = [] }: ScheduleRecord): readonly PastRun[] 
   return last === undefined ? runs : withLatest(runs, last);
 }
 
+/** The run with the latest time that has passed. After a backfill, that is not the last run. */
+export function newestRun(record: ScheduleRecord, wallMs: number): PastRun | undefined {
+  return runsOf(record)
+    .filter(({ atMs }) => atMs <= wallMs)
+    .sort((one, other) => other.atMs - one.atMs)[0];
+}
+
 /** Makes `run` the last run. */
 export function withHistory(record: ScheduleRecord, run: RunStatus, details: Partial<PastRun>): ScheduleRecord {
   const runs = withLatest(runsOf(record), { ...run, ...details });

@@ -1,6 +1,6 @@
 // What becomes of a run once it has started: its outcome, its retries, and its repetition after an interruption. These are
 // pure functions of the record and the date. schedule-rules.ts decides which run starts.
-import { withEnd, withHistory } from './run-history.js';
+import { newestRun, withEnd, withHistory } from './run-history.js';
 import {
   MAX_SKEW_MS,
   type RunOutcome,
@@ -136,7 +136,11 @@ export function withOutcome(
   const stopped = revised(withEnd(record, outcome, wallMs), { lastSkipMs: unlessFuture(record.lastSkipMs, wallMs) });
   if (outcome.state === 'interrupted') return withCrash(stopped, policy, wallMs);
   const ended = { ...stopped, crashes: undefined, resumeAtMs: undefined, retryAtMs: undefined, activeMs: undefined };
-  if (outcome.state !== 'failed') return { ...ended, error: undefined, failures: undefined, lastSuccessMs: wallMs };
+  if (outcome.state !== 'failed') {
+    // A backfill must not hide that a later run has failed.
+    const error = ended.last?.isManual ? newestRun(ended, wallMs)?.error : undefined;
+    return { ...ended, error, failures: undefined, lastSuccessMs: wallMs };
+  }
   const failures = (record.failures ?? 0) + 1;
   if (failures > policy.retries) return { ...ended, error: outcome.error };
   return { ...ended, error: outcome.error, failures, retryAtMs: wallMs + retryBackoffMs(policy, failures) };

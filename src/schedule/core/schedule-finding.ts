@@ -7,11 +7,7 @@ export function scheduleFinding(
 ): Finding<'scheduleBlocked' | 'scheduleOverdue' | 'scheduleFailed'> | undefined {
   const { name, last, problem, error, retryAtMs, overdueMs, counts } = schedule;
   if (counts?.failing) {
-    return degraded(
-      'scheduleFailed',
-      name,
-      `schedules of group ${name} are failing: graft schedules list shows them all`,
-    );
+    return degraded('scheduleFailed', name, `schedules of group ${name} are failing: schedules.list() has them all`);
   }
   const lastError = error === undefined ? '' : `. Its last error: ${error}`;
   if (problem !== undefined) return degraded('scheduleBlocked', name, problem + lastError);
