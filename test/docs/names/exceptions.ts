@@ -12,7 +12,7 @@ const BY_ORIGIN = {
   gRPC: 'ServerCredentials.createSsl() forceShutdown tryShutdown',
   NATS: `STREAM.MSG.GET allow_responses credsAuthenticator() domain handshake_first max_subscriptions response_type sync_interval tls_first
     tls.handshakeFirst tls.servername urls`,
-  'PostgreSQL, pg and PgBouncer': `Client NODE_PG_FORCE_NATIVE TRUNCATE connectionString connectionTimeoutMillis current_schema() onConnect
+  'PostgreSQL, pg and PgBouncer': `Client NODE_PG_FORCE_NATIVE NOTIFY TRUNCATE connectionString connectionTimeoutMillis current_schema() onConnect
     pg.Client pg.native public server_login_retry ssl sslmode synchronous_commit url`,
   'Next.js': 'NEXT_MANUAL_SIG_HANDLE',
   NestJS: 'Logger',
