@@ -39,7 +39,7 @@ export const schedules = {
       await Promise.all(results.map(({ service }) => service.stop()));
     }
     const notes = [
-      'pg-boss idles with its default intervals. From the restart on, it has the shortest ones that it accepts.',
+      'pg-boss idles with its default intervals. From the restart on, it checks schedules every 5 s, and jobs twice a second.',
       ...results.flatMap(({ system, count, service: { problems } }) =>
         problems.length === 0 ? [] : `${system} with ${count} has reported ${problems.length} errors: ${problems[0]}`,
       ),
@@ -74,7 +74,8 @@ async function measureRuns(result, { progress }) {
   progress(`runs, ${system}, ${count}`);
   result.restartMs = await service.start({ isRestart: true });
   // Time enough to store the new patterns, and for the shards to spread.
-  result.dueMs = await service.runAll(4_000 + 2 * count);
+  const { firstMs, lastMs } = await service.runAll(4_000 + 3 * count);
+  Object.assign(result, { dueMs: lastMs, burstMs: lastMs - firstMs });
   result.crashMs = await service.crash(3_000);
   result.lostLeases = service.lostLeases;
   await service.stop();
@@ -100,6 +101,7 @@ function rowsOf(results) {
     ...rows('idle transactions', 'transactions', 'a second', IDLE_FACTOR * baseline.transactions),
     ...rows('idle memory of three processes', 'memoryMb', 'MB'),
     ...rows('all due until the last has run', 'dueMs', 'ms', 10_000),
+    ...rows('from the first of those runs to the last', 'burstMs', 'ms'),
     ...rows('kill -9 until its runs are repeated', 'crashMs', 'ms', 5_000),
     ...rows('leases that expired in all of this', 'lostLeases', '', 0),
   ];

@@ -49,8 +49,8 @@ function loadPgBoss() {
   };
   return {
     async start({ changed, isRestart }) {
-      // It idles with its defaults, and runs jobs with the shortest intervals that it accepts.
-      const intervals = { cronMonitorIntervalSeconds: 1, superviseIntervalSeconds: 1, monitorIntervalSeconds: 1 };
+      // It idles with its defaults, and runs jobs with short intervals. Evaluating 10,000 schedules each second overloads it.
+      const intervals = { cronMonitorIntervalSeconds: 5, superviseIntervalSeconds: 1, monitorIntervalSeconds: 1 };
       boss = new PgBoss({ connectionString: url, ...(isRestart && intervals) });
       boss.on('error', ({ message }) => process.send({ problem: message }));
       await boss.start();

@@ -64,14 +64,15 @@ export class TenantService {
     };
   }
 
-  /** Makes all schedules due at once. Resolves with the milliseconds from then until the last job was called. */
+  /** Makes all schedules due at once. Resolves with the milliseconds from then until the first and the last job. */
   async runAll(noticeMs) {
     const { count } = this.settings;
     const dueMs = await this.#makeDue(idsOf(count), noticeMs);
     await this.#until('all runs', () => this.#starts.length >= count);
     const ids = new Set(this.#starts.map(({ id }) => id));
     if (ids.size !== this.#starts.length) throw new Error(`${this.#starts.length - ids.size} runs were repeated`);
-    return Math.max(...this.#starts.map(({ wallMs }) => wallMs)) - dueMs;
+    const delays = this.#starts.map(({ wallMs }) => wallMs - dueMs);
+    return { firstMs: Math.min(...delays), lastMs: Math.max(...delays) };
   }
 
   /** Kills the process with the most running jobs. Resolves with the milliseconds until all of those have started again. */
