@@ -61,7 +61,7 @@ class Bucket {
   }
 
   async refresh(store: BucketScheduleStore): Promise<void> {
-    store.observe(KEY, new TextEncoder().encode("a write"));
+    store.observe(KEY, new TextEncoder().encode('a write'));
     await this.clock.advance(1_000);
   }
 }

@@ -79,7 +79,7 @@ export interface OpenBucket {
 
 /** Opens key-value buckets with revisions. */
 export interface BucketDriver {
-  /** Set if concurrent requests share a round trip: how many of them a caller should have in flight. */
+  /** Set if concurrent requests share a round trip: how many reads a caller should have in flight. */
   readonly batchSize?: number;
   /**
    * Resolves when requests will be served and later writes by others will be seen. If the bucket is unusable, or if

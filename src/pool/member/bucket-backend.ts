@@ -62,9 +62,8 @@ export class BucketBackend implements PoolBackend<FromBucket, BucketMessage> {
   readonly #hasHandedOver = (): boolean => !this.rules.isHandingOver;
 
   constructor(settings: PoolSettings, bucketSettings: BucketSettings, profile: OwnProfile) {
-    const { promiseMs, bucket, words, driver } = bucketSettings;
-    const member = { ...settings.member, promiseMs, words, maxInFlight: driver.batchSize };
-    this.rules = new BucketMemberRules({ settings: member, rng: settings.rng });
+    const { promiseMs, bucket, words } = bucketSettings;
+    this.rules = new BucketMemberRules({ settings: { ...settings.member, promiseMs, words }, rng: settings.rng });
     this.promiseMs = promiseMs;
     this.scheduleStore = new BucketScheduleStore(settings.pool, settings.runtime.clock, this.#nextRequest);
     this.#older = new OlderMembers(settings.runtime.clock);

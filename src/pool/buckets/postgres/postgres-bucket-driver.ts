@@ -38,7 +38,6 @@ export interface PostgresDriverSettings {
 
 /** Keeps the keys of pools in PostgreSQL; see docs/internals/pools.md. Each open bucket has a connection of its own. */
 export class PostgresBucketDriver implements ObservableBucketDriver {
-  /** The results of this many writes fit into a socket's buffer. */
   readonly batchSize = 256;
   readonly #settings: PostgresDriverSettings;
 

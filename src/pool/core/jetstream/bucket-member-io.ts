@@ -13,8 +13,6 @@ export interface BucketMemberSettings {
   /** How long this member may be silent before others end its session (rule J3, end of a session). */
   readonly promiseMs: number;
   readonly words: BucketWords;
-  /** How many requests may be in flight, apart from urgent ones. Default: {@link MAX_IN_FLIGHT}. */
-  readonly maxInFlight?: number | undefined;
 }
 
 export type RequestNumber = number;
@@ -78,18 +76,12 @@ interface SentRequest {
   readonly onAnswer: (answer: BucketAnswer, at: Instant) => void;
 }
 
-interface RequestLimits extends Pick<BucketMemberSettings, 'maxInFlight'> {
-  readonly timeoutMs: number;
-  readonly forgetMs: number;
-}
-
 /** Sends requests to the bucket, and routes each response to its callback. */
 export class BucketRequests {
   readonly #outbox: BucketOutbox;
   /** A response is still used after the timeout, until `forgetMs`. */
   readonly #timeoutMs: number;
   readonly #forgetMs: number;
-  readonly #maxInFlight: number;
   readonly #sent = new Map<RequestNumber, SentRequest>();
   #newest: RequestNumber = 0;
   #inFlight = 0;
@@ -98,11 +90,10 @@ export class BucketRequests {
   #isSilent = false;
   #resumedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(outbox: BucketOutbox, options: RequestLimits) {
+  constructor(outbox: BucketOutbox, options: { readonly timeoutMs: number; readonly forgetMs: number }) {
     this.#outbox = outbox;
     this.#timeoutMs = options.timeoutMs;
     this.#forgetMs = options.forgetMs;
-    this.#maxInFlight = options.maxInFlight ?? MAX_IN_FLIGHT;
   }
 
   /** When the bucket first responded after its last silence; `-Infinity` if it was never silent. */
@@ -116,7 +107,7 @@ export class BucketRequests {
 
   /** Whether a non-urgent request may be sent. While the bucket is silent, one at a time is enough. */
   get hasRoom(): boolean {
-    return this.#inFlight < (this.#isSilent ? 1 : this.#maxInFlight);
+    return this.#inFlight < (this.#isSilent ? 1 : MAX_IN_FLIGHT);
   }
 
   /** Urgent requests do not count toward {@link hasRoom}: a session's renewal must not queue behind others. */

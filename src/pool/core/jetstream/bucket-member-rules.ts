@@ -71,7 +71,7 @@ export class BucketMemberRules {
 
   constructor({ settings, rng }: BucketMemberOptions) {
     const timeoutMs = Math.min(MAX_REQUEST_TIMEOUT_MS, settings.promiseMs / 3);
-    const requests = new BucketRequests(this.#outbox, { ...settings, timeoutMs, forgetMs: settings.promiseMs });
+    const requests = new BucketRequests(this.#outbox, { timeoutMs, forgetMs: settings.promiseMs });
     const deps = { settings, requests, deadline: this.#deadline, fitness: this.fitness };
     this.#settings = settings;
     this.#requests = requests;

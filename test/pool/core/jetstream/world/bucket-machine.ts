@@ -138,11 +138,11 @@ export class BucketMachine {
   #boot(): void {
     if (this.#member !== undefined) return;
     this.#surroundings.invariants.onStart(this);
-    const { random, invariants, bucket } = this.#surroundings;
+    const { random, invariants } = this.#surroundings;
     const differs = (text: string) => invariants.fail('as with full scans', text);
     const { makeMember = (start: BucketMemberOptions) => comparedWithFullScans(start, differs) } = this.#surroundings;
     const settings = { name: this.name, maxClockDrift: 0.05, promiseMs: this.#promiseMs, words: JETSTREAM_WORDS };
-    this.#member = makeMember({ settings: { ...settings, maxInFlight: bucket.batchSize }, rng: { next: random } });
+    this.#member = makeMember({ settings, rng: { next: random } });
     this.take({ kind: 'start' });
     for (const election of this.wants) this.take({ kind: 'join', election });
     if (this.#group !== undefined) this.take({ kind: 'joinGroup', group: this.#group });

@@ -55,10 +55,6 @@ export class SimulatedBucket {
     return this.#options.publish !== undefined;
   }
 
-  get batchSize(): number | undefined {
-    return this.isTransactional ? 256 : undefined;
-  }
-
   /** The server that leads the stream dies. Another one takes its place after `forMs`. */
   goDown(forMs: number): void {
     this.#downUntilMs = this.#options.timeline.nowMs + forMs;
