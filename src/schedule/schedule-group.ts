@@ -201,8 +201,10 @@ export class ScheduleGroup {
     const settings = this.#settingsOf(id);
     active.problem = undefined;
     if (settings instanceof GraftError) {
+      // A listener of the error may change the list at once.
+      const stopped = new Promise<void>((resolve) => onAbort(signal, resolve));
       this.#fail(active, settings);
-      return await new Promise<void>((resolve) => onAbort(signal, resolve));
+      return await stopped;
     }
     const schedule = this.#scheduleOf(id, active, settings);
     const scheduler = new Scheduler(schedule, leadership);

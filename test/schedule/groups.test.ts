@@ -262,3 +262,11 @@ test('no name is suggested among thousands, since that would block the event loo
   const names = tenants(10_000).map(({ id }) => `digest.tenant-${id}`);
   expect(unknownSchedule('digest.tenant-t1x', names).message).not.toMatch(/did you mean/);
 });
+
+test('a listener may correct an invalid entry as soon as it is reported', async () => {
+  const { until, secondsOf, first } = await start(['a'], []);
+  first.pool.once('asyncError', () => first.pool.setSchedules('digest', tenants(1)));
+  first.pool.setSchedules('digest', [{ id: 't1', pattern: 'never' }]);
+  await until(21);
+  expect(secondsOf('t1')).toEqual([20]);
+});
