@@ -24,3 +24,7 @@ test.each([
 ])('members restore %s', async (_what, seed) => {
   expect(await playOperators(seed)).toEqual([]);
 });
+
+test("a former leader's late success does not end a rerun that was requested after it", async () => {
+  expect(await playOperators(3138)).toEqual([]);
+});

@@ -111,9 +111,10 @@ export function withHandover(record: ScheduleRecord): ScheduleRecord | undefined
 export function awaitsOutcome(record: ScheduleRecord, start: ScheduleRecord, outcome: RunOutcome | undefined): boolean {
   const { last, token, version } = record;
   if (last === undefined || version < start.version) return false;
-  // The work is done, whoever leads by now and whatever became of later attempts.
+  // The work is done, whoever leads by now and whatever became of later attempts, unless it was requested again since.
   if (outcome?.state === 'finished') {
-    return last.atMs === start.last?.atMs && last.isManual === start.last.isManual && last.state !== 'finished';
+    const isSameRun = last.atMs === start.last?.atMs && last.isManual === start.last.isManual;
+    return isSameRun && record.earlierAttempts === start.earlierAttempts && last.state !== 'finished';
   }
   if (token !== start.token) return false;
   // An attempt that had timed out before a handover began has failed.
