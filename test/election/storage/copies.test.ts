@@ -158,6 +158,8 @@ describe('three containers start twice from an image that has their vote files',
         const nextToken = () => nodes.map((node) => node.fencingToken ?? 0).find((each) => each > token);
         token = await vi.waitUntil(nextToken, { timeout: 10_000, interval: 10 });
       }
+      // A node that has stored no term yet would start as a new one, with a term from the clock.
+      await vi.waitUntil(() => nodes.every(({ term }) => term >= token), { timeout: 10_000, interval: 10 });
       return token;
     } finally {
       await Promise.all(nodes.map((node) => node.close()));
