@@ -11,7 +11,7 @@ export interface TriggerRequest {
   readonly id: string;
   /** The fencing token of the addressee. It rejects a request that was meant for an earlier leadership. */
   readonly term: Term;
-  /** A {@link ScheduleCommand} or `status`, as text. Absent for `trigger`. */
+  /** `status`, `pause`, `resume`, or the milliseconds of a scheduled time. Absent for a plain trigger. */
   readonly command?: string | undefined;
 }
 
