@@ -67,13 +67,18 @@ export function nextScheduleStep(
   return { kind: 'wait', untilMs: nextMs ?? Number.POSITIVE_INFINITY };
 }
 
-/** A time that has run before gets its next attempt, and all its retries again. */
+/** A time that has run before gets its next attempt, and all its retries again, unless this is its pending retry. */
 function startRequested(record: ScheduleRecord, leader: ScheduleLeader, atMs: number, wallMs: number): ScheduleStep {
   const earlierAttempts = runsOf(record).find((each) => each.atMs === atMs)?.attempt;
   const run: RunStatus = { atMs, attempt: (earlierAttempts ?? 0) + 1, state: 'running', isManual: true };
   const queue = record.queue?.filter((each) => each !== atMs);
   const requestedMs = record.requestedMs === atMs ? undefined : record.requestedMs;
-  const taken = { ...record, queue, requestedMs, earlierAttempts, failures: undefined };
+  const taken = {
+    ...record,
+    queue,
+    requestedMs,
+    ...(record.retryAtMs === undefined && { earlierAttempts, failures: undefined }),
+  };
   return { kind: 'write', record: withStart(taken, run, leader, wallMs), run };
 }
 

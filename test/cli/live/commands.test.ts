@@ -60,6 +60,7 @@ describe('graft', () => {
       'step-down',
       'drain',
       'trigger',
+      'schedules',
       'tune',
       'log',
       'init',
@@ -80,7 +81,7 @@ describe('graft', () => {
     }
   });
 
-  test.each(['run', 'status', 'watch', 'dashboard', 'step-down', 'trigger', 'demo'])(
+  test.each(['run', 'status', 'watch', 'dashboard', 'step-down', 'trigger', 'schedules', 'demo'])(
     'the help of graft %s leads to that of its form for pools',
     async (command) => {
       const pointer = `graft ${command} --pool --help`;
