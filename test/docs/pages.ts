@@ -15,6 +15,9 @@ export function manualPath(path: string): string {
   return join(/^(?:README\.md|docs|examples)\b/.test(path) ? manual : project, path);
 }
 
+/** The README, and the pages for users. */
+export const USER_PAGES = /^(?:README|docs\/(?:guide|operations|reference)\/)/;
+
 /** A page of the documentation: its path from the project's folder, and its text. */
 export interface Page {
   readonly path: string;

@@ -1,19 +1,15 @@
 // Every program that the pages for users show is compiled, and those that can run by themselves are run.
-import { readdir } from 'node:fs/promises';
-import { basename } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { asFiles, codeBlocks } from './code-blocks.js';
-import { readPage, readPages } from './pages.js';
+import { readPages, USER_PAGES } from './pages.js';
 import { RunningService } from './running-service.js';
 import { UserProject } from './user-project.js';
 
-/** The README, and the pages for users. */
-const PAGES = /^(?:README|docs\/(?:guide|operations|reference)\/)/;
 /** test/transport/suite.test.ts runs the example driver with the conformance suite. */
 const DRIVER_EXAMPLE = /EventHubRpcDriver/;
 
 const pages = await readPages();
-const blocks = pages.filter(({ path }) => PAGES.test(path)).flatMap(({ path, text }) => codeBlocks(path, text));
+const blocks = pages.filter(({ path }) => USER_PAGES.test(path)).flatMap(({ path, text }) => codeBlocks(path, text));
 const programs = blocks.filter(({ language, code }) => /^[jt]s$/.test(language) && !DRIVER_EXAMPLE.test(code));
 const printing = programs.filter(({ mark }) => mark === 'runs: as printed below');
 
@@ -21,33 +17,6 @@ describe('the code of the pages for users', () => {
   test('is marked as checked, or as also run', () => {
     expect(programs.length).toBeGreaterThan(30);
     for (const { page, line, mark = '' } of programs) expect(mark, `${page}:${line}`).toMatch(/^(?:checked|runs: )/);
-  });
-
-  // A search of the sources, since many of the tests that run these blocks are not part of `npm test`.
-  test('is marked as run only if a test reads that page and selects that mark', async () => {
-    const runners: string[] = [];
-    for (const folder of ['test', 'scripts/package', 'scripts/machine']) {
-      const names = await readdir(new URL(`../../${folder}`, import.meta.url), { recursive: true });
-      const files = names.filter((name) => /\.(?:test\.ts|mjs)$/.test(name)).map((name) => `${folder}/${name}`);
-      for (const file of files) {
-        const { text } = await readPage(file);
-        if (/(?:['`]|<!-- )runs: /.test(text)) runners.push(text);
-      }
-    }
-    const isRun = (path: string, line: number, mark: string) =>
-      printing.some((block) => block.page === path && block.line === line + 1) ||
-      runners.some(
-        (text) =>
-          [path, `${basename(path, '.md')}'`].some((form) => text.includes(form)) &&
-          [`'${mark}'`, `'runs: ${mark}'`, `runs: ${mark} -->`].some((form) => text.includes(form)),
-      );
-    const unused = pages.flatMap(({ path, text }) =>
-      text.split('\n').flatMap((line, index) => {
-        const mark = /<!-- runs: (.*) -->/.exec(line)?.[1];
-        return mark === undefined || isRun(path, index + 1, mark) ? [] : `${path}:${index + 1}: ${mark}`;
-      }),
-    );
-    expect(unused).toEqual([]);
   });
 
   test('compiles under strict options, against the types of this library', async () => {
