@@ -21,10 +21,13 @@ interface LedSchedule extends ScheduleStatus {
   readonly hasFailed: boolean;
 }
 
+/** The only one of these that the summary of a group has. A schedule that skips is not failing, so it has no series itself. */
+const LAST_SKIP = 'last_skip_timestamp_seconds';
+
 const VALUES: readonly (readonly [name: string, help: string, read: (led: LedSchedule) => number | undefined])[] = [
   ['last_success_timestamp_seconds', 'When a run last succeeded.', ({ lastSuccessMs }) => seconds(lastSuccessMs)],
   ['next_run_timestamp_seconds', 'When the next run is due.', ({ nextMs }) => seconds(nextMs)],
-  ['last_skip_timestamp_seconds', 'When RUN_SKIPPED was last reported.', ({ lastSkipMs }) => seconds(lastSkipMs)],
+  [LAST_SKIP, 'When RUN_SKIPPED was last reported.', ({ lastSkipMs }) => seconds(lastSkipMs)],
   ['paused_timestamp_seconds', 'When it was paused. Absent unless it is.', ({ pausedMs }) => seconds(pausedMs)],
   [
     'overdue_seconds',
@@ -51,7 +54,7 @@ export function registerScheduleMetrics(
       help,
       labels: [...labels, 'schedule'],
       read: (led) => {
-        const value = read(led);
+        const value = led.counts === undefined || name === LAST_SKIP ? read(led) : undefined;
         return value === undefined ? [] : [[led.labels, value]];
       },
     }),
@@ -72,7 +75,7 @@ export function registerScheduleMetrics(
       const history = previous.get(key) ?? new FailureHistory();
       histories.set(key, history);
       // A deposed leader whose job hangs would otherwise contradict its successor.
-      if (!isLeader || status.counts !== undefined) return [];
+      if (!isLeader) return [];
       return { ...status, labels: own, hasFailed: history.hasFailed(status), error: history.errorLabel(status) };
     });
   });

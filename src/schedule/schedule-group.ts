@@ -7,7 +7,7 @@ import type { Leadership } from '../runtime/work/leader-task.js';
 import type { SchedulePolicy, ScheduleStatus } from './core/schedule.js';
 import { scheduleFinding } from './core/schedule-finding.js';
 import { MAX_NAMED } from './core/schedule-json.js';
-import type { ShardStatus } from './core/schedule-status.js';
+import { type ShardStatus, summaryOf } from './core/schedule-status.js';
 import { GroupList, type GroupSchedule, type ScheduleGroupJob, shardElection, shardOf } from './group-list.js';
 import type { TrackJob } from './job-attempt.js';
 import type { ScheduledJob, ScheduleStore } from './options.js';
@@ -108,10 +108,9 @@ export class ScheduleGroup {
       const failing = all.filter(scheduleFinding);
       const paused = all.filter(({ pausedMs }) => pausedMs !== undefined);
       const waiting = ids.filter((id) => this.#active.get(id)?.scheduler?.isWaitingForSlot).length;
-      const times = all.flatMap(({ nextMs }) => nextMs ?? []);
       return {
-        ...{ name: shardElection(group, shard), pattern: '', timezone: '', group },
-        nextMs: times.length > 0 ? Math.min(...times) : undefined,
+        ...summaryOf(group, all),
+        name: shardElection(group, shard),
         counts: { schedules: all.length, failing: failing.length, paused: paused.length, waiting },
         named: [...new Set([...failing, ...paused])].slice(0, MAX_NAMED),
       };

@@ -36,15 +36,22 @@ export function overdueMsOf({ nextMs, retryAtMs, pausedMs }: ScheduleRecord, wal
   return lateMs >= OVERDUE_MS && pausedMs === undefined ? lateMs : undefined;
 }
 
+/** What the summary of a group shows beside its counts: the earliest next run, and the latest skip. */
+export function summaryOf(group: string, parts: readonly ScheduleStatus[]): ScheduleStatus {
+  const sorted = (field: 'nextMs' | 'lastSkipMs'): number[] =>
+    parts.flatMap((part) => part[field] ?? []).sort((one, other) => one - other);
+  const [nextMs, lastSkipMs] = [sorted('nextMs').at(0), sorted('lastSkipMs').at(-1)];
+  return { name: group, pattern: '', timezone: '', group, nextMs, lastSkipMs };
+}
+
 /** Replaces the shards of each group by one summary, which the schedules that they name follow. */
 export function withGroupsMerged(all: readonly ShardStatus[]): readonly ScheduleStatus[] {
   return [...Map.groupBy(all, ({ group }) => group)].flatMap(([group, shards]) => {
     if (group === undefined) return shards;
     const sum = (field: keyof ScheduleCounts) =>
       shards.reduce((total, { counts }) => total + (counts?.[field] ?? 0), 0);
-    const times = shards.flatMap(({ nextMs }) => nextMs ?? []);
     const summary: ScheduleStatus = {
-      ...{ name: group, pattern: '', timezone: '', group, nextMs: times.length > 0 ? Math.min(...times) : undefined },
+      ...summaryOf(group, shards),
       counts: { schedules: sum('schedules'), failing: sum('failing'), paused: sum('paused'), waiting: sum('waiting') },
     };
     return [summary, ...shards.flatMap(({ named = [] }) => named)];

@@ -111,14 +111,19 @@ describe('a group of 200 schedules', () => {
     { name: 'has one that fails', fails: (id) => id === 't7', failing: 1, alerts: ['Failed', 'GroupFailing'] },
     { name: 'fails as a whole', fails: () => true, failing: 200, alerts: ['Failed', 'GroupFailing'] },
     { name: 'has one that has been paused for a day', paused: 1, alerts: ['Paused'] },
+    { name: 'has one that has skipped runs', skips: true, alerts: ['Skipped'] },
   ];
 
-  test.for(GROUP_STORIES)('$name', async ({ fails, failing = 0, paused = 0, alerts }, { annotate }) => {
+  test.for(GROUP_STORIES)('$name', async ({ fails, skips, failing = 0, paused = 0, alerts }, { annotate }) => {
     const registry = new prom.Registry();
     const { clock, owners } = await startPool(registry);
     const { store } = new ScheduledJobs();
     const job = ({ id }) => (fails?.(id) ? fail() : undefined);
-    for (const pool of owners) void pool.schedule({ name: 'digest', schedules: tenants }, job, { store });
+    const outdated = { version: 1, token: 1, pattern: '* * * * *', timezone: 'UTC', afterMs: EPOCH_MS - 600_000 };
+    if (skips) await store.replace('digest.t7', undefined, JSON.stringify({ ...outdated, nextMs: EPOCH_MS - 540_000 }));
+    for (const pool of owners) {
+      void pool.schedule({ name: 'digest', schedules: tenants }, job, { store, catchUpMs: 30_000 });
+    }
     await clock.advance(70_000);
     if (paused > 0) await clock.settled(owners[0].schedules.pause('digest.t7'));
     const scrapes = [await registry.metrics()];
@@ -133,11 +138,11 @@ describe('a group of 200 schedules', () => {
       expect(['schedules', 'failing', 'paused', 'waiting'].map(total)).toEqual([200, failing, paused, 0]);
       const named = [...new Set(all.flatMap(({ labels }) => labels['schedule'] ?? []))];
       if (failing === 200) expect(named.length).toBeLessThanOrEqual(96);
-      else expect(named).toEqual(failing + paused > 0 ? ['digest.t7'] : []);
+      else expect(named).toEqual(skips ? ['digest'] : failing + paused > 0 ? ['digest.t7'] : []);
     }
     if (!hasPromtool) return void (await annotate('promtool is not installed: only the scrapes were checked'));
     const names = alerts.map((alert) => `GraftPoolSchedule${alert}`);
-    const tests = scrapes.map((scrape) => replay(scrape, names, { laterMs: 86_400_000, minutes: 20 }));
+    const tests = scrapes.map((scrape) => replay(scrape, names, { laterMs: skips ? 0 : 86_400_000, minutes: 20 }));
     expect(await testRules(rules, tests)).toBe('');
   });
 });
