@@ -16,8 +16,8 @@ import { SteadyDate } from './steady-date.js';
 
 /** More calls of the store in one round trip would delay the renewal of the leases. */
 const MAX_CALLS = 100;
-/** How many schedules start or wake up in one turn of the event loop. Each may compute for a millisecond. */
-const MAX_PER_TURN = 25;
+/** How many schedules start or wake up in one turn of the event loop. Each may compute for a millisecond or two. */
+const MAX_PER_TURN = 8;
 /** A larger difference between the date and the timers is a step of the clock. */
 const MAX_DRIFT_MS = 100;
 const RESTART_MS = 1_000;
@@ -51,6 +51,8 @@ export class ScheduleGroup {
   readonly #calls = new Permits(MAX_CALLS);
   readonly #turns = new Permits(MAX_PER_TURN);
   readonly #led = new Map<number, Leadership>();
+  /** The last status of each shard in `#led`, the oldest first. */
+  readonly #statuses = new Map<number, ShardStatus | undefined>();
   /** By id. One whose job hangs stays here, also after its shard has moved. */
   readonly #active = new Map<string, ActiveSchedule>();
   /** Those whose last run is not recorded yet, by id. */
@@ -99,22 +101,33 @@ export class ScheduleGroup {
     return scheduler?.isWaitingForSlot ? { ...status, overdueMs: undefined } : status;
   }
 
-  /** The status of each shard that this instance leads. */
-  status(): readonly ShardStatus[] {
-    const group = this.#deps.common.name;
-    return [...this.#led.keys()].map((shard) => {
-      const ids = this.#list.ids(shard);
-      const all = ids.map((id) => this.#statusOf(id));
-      const failing = all.filter(scheduleFinding);
-      const paused = all.filter(({ pausedMs }) => pausedMs !== undefined);
-      const waiting = ids.filter((id) => this.#active.get(id)?.scheduler?.isWaitingForSlot).length;
-      return {
-        ...summaryOf(group, all),
-        name: shardElection(group, shard),
-        counts: { schedules: all.length, failing: failing.length, paused: paused.length, waiting },
-        named: [...new Set([...failing, ...paused])].slice(0, MAX_NAMED),
-      };
-    });
+  /**
+   * The status of each shard that this instance leads.
+   * @param limit once it has examined this many schedules, the other shards keep their last status until a later call.
+   */
+  status(limit: number): readonly ShardStatus[] {
+    let examined = 0;
+    for (const shard of [...this.#statuses.keys()]) {
+      if (examined >= limit) break;
+      examined += this.#list.ids(shard).length;
+      this.#statuses.delete(shard);
+      this.#statuses.set(shard, this.#shardStatus(shard));
+    }
+    return [...this.#led.keys()].flatMap((shard) => this.#statuses.get(shard) ?? []);
+  }
+
+  #shardStatus(shard: number): ShardStatus {
+    const [group, ids] = [this.#deps.common.name, this.#list.ids(shard)];
+    const all = ids.map((id) => this.#statusOf(id));
+    const failing = all.filter(scheduleFinding);
+    const paused = all.filter(({ pausedMs }) => pausedMs !== undefined);
+    const waiting = ids.filter((id) => this.#active.get(id)?.scheduler?.isWaitingForSlot).length;
+    return {
+      ...summaryOf(group, all),
+      name: shardElection(group, shard),
+      counts: { schedules: all.length, failing: failing.length, paused: paused.length, waiting },
+      named: [...new Set([...failing, ...paused])].slice(0, MAX_NAMED),
+    };
   }
 
   /** See `Pool.setSchedules`. Nothing changes if it throws. */
@@ -152,11 +165,13 @@ export class ScheduleGroup {
   /** The leader work of one shard. It does not wait for a hung job, which would keep the others from their next owner. */
   async lead(shard: number, leadership: Leadership): Promise<void> {
     this.#led.set(shard, leadership);
+    this.#statuses.set(shard, undefined);
     this.#startAll(shard);
     await new Promise<void>((resolve) => onAbort(leadership.signal, resolve));
     const stopping = [...this.#active].filter(([id, { scheduler }]) => scheduler && shardOf(id) === shard);
     await untilAborted(Promise.all(stopping.map(([, { done }]) => done)), leadership.lost).catch(() => undefined);
     this.#led.delete(shard);
+    this.#statuses.delete(shard);
   }
 
   /** Wakes all schedulers when the date has jumped, until `signal` aborts. */

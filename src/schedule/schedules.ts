@@ -102,9 +102,12 @@ export class Schedules {
     return schedules.length === 0 ? {} : { schedules };
   }
 
-  /** What this instance tells other processes. They merge the shards of a group. */
-  published(): readonly ShardStatus[] {
-    const shards = [...this.#groups.values()].flatMap((group) => group.status());
+  /**
+   * What this instance tells other processes. They merge the shards of a group.
+   * @param limit see {@link ScheduleGroup.status}.
+   */
+  published(limit: number = Number.POSITIVE_INFINITY): readonly ShardStatus[] {
+    const shards = [...this.#groups.values()].flatMap((group) => group.status(limit));
     return [...[...this.#registered.keys()].map((name) => this.statusOf(name)), ...shards];
   }
 

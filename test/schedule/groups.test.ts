@@ -1,10 +1,11 @@
 // Groups of schedules in a pool on voters, in simulated time.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { VoterClient } from '../../src/pool/client/pool-client.js';
 import { poolVerdict } from '../../src/pool/client/pool-verdict.js';
 import { timePassed } from '../../src/runtime/timeouts.js';
 import { electionsOf, shardOf } from '../../src/schedule/group-list.js';
 import { unknownSchedule } from '../../src/schedule/remote-trigger.js';
+import { Scheduler } from '../../src/schedule/scheduler.js';
 import { NodeClock } from '../../src/testing/clock/node-clock.js';
 import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
 import { PoolSim } from '../pool/pool-sim.js';
@@ -213,6 +214,23 @@ test('any member operates a schedule of a group, and the status summarizes the g
   await until(27);
   expect([secondsOf('t7'), secondsOf('t9')]).toEqual([[20, 20], []]);
   await expect(sim.run(pool.trigger('digest.t17x'))).rejects.toThrow(/did you mean digest\.t17\?/);
+});
+
+test('a heartbeat examines only part of a large group, and the voters still learn of every shard', async () => {
+  const list = tenants(1_500).map(({ id }) => ({ id, pattern: id === 't7' ? EVERY_20_S : '0 3 * * *' }));
+  const { sim, until } = await start(['a'], list, { job: () => Promise.reject(new Error('no such mailbox')) });
+  {
+    using state = vi.spyOn(Scheduler.prototype, 'state');
+    await until(16);
+    // Four heartbeats in a second have a page of statuses.
+    expect(state.mock.calls.length).toBeLessThan(4 * 350);
+  }
+  await until(26);
+  const { signal } = new AbortController();
+  const driver = new MockRpcDriver(sim.network, { clock: new NodeClock(sim.clock) });
+  const client = await sim.run(VoterClient.open(driver, 'orders', signal));
+  const { schedules } = await sim.run(client.overview('orders', { timeoutMs: 9_000, signal }));
+  expect(schedules).toMatchObject([{ counts: { schedules: 1_500, failing: 1 } }, { name: 'digest.t7' }]);
 });
 
 test('invalid calls are refused, and a refused list keeps the old one', async () => {

@@ -45,8 +45,8 @@ export interface MemberListener {
   ended(error: GraftError): void;
   /** The core has thrown. It reports no lost leadership after that, and its status cannot be trusted. */
   failed(error: GraftError): void;
-  /** The pool's schedules, for an operator's query. */
-  schedules(): readonly ScheduleStatus[] | undefined;
+  /** The pool's schedules, for an operator's query. With a `limit`, only about that many of a group are examined anew. */
+  schedules(limit?: number): readonly ScheduleStatus[] | undefined;
 }
 
 /** The member as its backend sees it. */

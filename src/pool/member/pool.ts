@@ -130,7 +130,7 @@ export class Pool implements AsyncDisposable {
       handOver: (election) => void this.stepDown(election),
       ended: (error) => this.#closeWithError(error),
       failed: (error) => this.#fail(error),
-      schedules: () => this.#schedules.published(),
+      schedules: (limit) => this.#schedules.published(limit),
     });
     this.#schedules = new Schedules({
       instance: member.name,

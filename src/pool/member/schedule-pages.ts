@@ -5,6 +5,8 @@ import { MAX_SCHEDULE_PAGE_BYTES } from '../wire/codec.js';
 const PAGE_INTERVAL_MS = 250;
 /** An unchanged status is repeated, since heartbeats get lost and voters keep it in memory only. */
 const REPEAT_MS = 2_000;
+/** How many schedules of a group are examined for one page. The heartbeat waits for that. */
+const MAX_EXAMINED = 250;
 
 interface SentStatus {
   readonly atMs: number;
@@ -24,10 +26,14 @@ export class SchedulePages {
    * one that has waited longest.
    * @param room returns the bytes that the heartbeat has left.
    */
-  take(nowMs: number, schedules: () => readonly ScheduleStatus[] | undefined, room: () => number): string | undefined {
+  take(
+    nowMs: number,
+    schedules: (limit: number) => readonly ScheduleStatus[] | undefined,
+    room: () => number,
+  ): string | undefined {
     if (nowMs < this.#nextMs) return undefined;
     this.#nextMs = nowMs + PAGE_INTERVAL_MS;
-    const led = schedules()?.filter((each) => scheduleRank(each) < 2) ?? [];
+    const led = schedules(MAX_EXAMINED)?.filter((each) => scheduleRank(each) < 2) ?? [];
     this.#sent = new Map(led.map(({ name }) => [name, this.#sent.get(name)]));
     const due = led.flatMap((status) => {
       const sent = this.#sent.get(status.name);
