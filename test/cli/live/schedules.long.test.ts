@@ -1,17 +1,17 @@
 // graft schedules and graft trigger --at, over real servers. On JetStream, they have the documented permissions and no others.
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { MemoryLog, Node } from '../../../src/index.js';
-import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.js';
+import { Pool } from '../../../src/pool/index.js';
 import { GROUP_SHARDS } from '../../../src/schedule/group-list.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { codeBlocks } from '../../docs/code-blocks.js';
 import { readPage } from '../../docs/pages.js';
 import { scratchDirectory } from '../../storage/scratch.js';
-import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { BUCKET_BACKENDS, POOL_BACKENDS, usePoolBackends } from '../../support/pool-backends.js';
+import { BUCKET_BACKENDS, POOL_BACKENDS } from '../../support/pool-backends.js';
 import { compiledThreads } from '../../thread/threads.js';
 import { graftHere } from '../graft-here.js';
+import { usePoolServers } from './pool-servers.js';
 import { closedAfterTest, graftJson, ScheduledJobs } from './scheduled-jobs.js';
 
 const { path, text } = await readPage('docs/reference/nats.md');
@@ -39,21 +39,7 @@ const LIMIT = { timeout: 30_000, interval: 100 };
 const PATTERN = `0 0 1 ${((new Date().getUTCMonth() + 6) % 12) + 1} *`;
 const [MONDAY, TUESDAY] = ['2024-01-01T03:00:00.000Z', '2024-01-02T03:00:00.000Z'];
 
-let server: JetstreamCluster;
-let voter: Voter;
-const login = (user: string) => ({ servers: server.urls.join(), user, pass: 'x' });
-const as = (user: string) => ['--server', server.urls.join(), '--user', user, '--password', 'x'];
-
-beforeAll(async () => {
-  server = await JetstreamCluster.start(1, CONFIG);
-  const rpc = new NatsRpcDriver(login('all'));
-  voter = await Voter.start({ id: 'v', voters: ['v'], directory: new MemoryJournal(), rpc, promiseMs: 2_000 });
-});
-afterAll(async () => {
-  await voter.close();
-  await server[Symbol.asyncDispose]();
-});
-const backends = usePoolBackends(() => server.urls);
+const { login, as, memberOptions, operatorFlags } = usePoolServers(CONFIG);
 
 /** A service with the schedule `mail`, and in a pool the group `digest`. Its job fails until it is repaired. */
 class Service {
@@ -93,11 +79,9 @@ class Service {
 }
 
 function serviceOn(backend: string, pool: string) {
-  const flags = { voters: as('operator'), jetstream: ['--jetstream', ...as('bucket')] }[backend];
-  const service = new Service(['--pool', pool, ...(flags ?? backends.flags(backend))]);
+  const service = new Service(operatorFlags(backend, pool));
   const start = async (more = {}) => {
-    const bucket = backend === 'postgres' ? backends.options(backend) : { jetstream: login('bucket') };
-    const options = backend === 'voters' ? { rpc: new NatsRpcDriver(login('all')) } : { ...bucket, promiseMs: 2_000 };
+    const options = memberOptions(backend, 'all');
     const member = closedAfterTest(await Pool.join({ name: pool, member: 'a', ...options, ...more }));
     member.on('asyncError', () => undefined);
     const own = backend === 'voters' ? { store: service.store } : {};

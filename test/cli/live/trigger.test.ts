@@ -1,18 +1,18 @@
 // graft trigger, trigger() and the schedules in graft status, over real servers with the documented permissions.
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { MemoryLog, Node } from '../../../src/index.js';
-import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.js';
+import { Pool } from '../../../src/pool/index.js';
 import { ReplicatedMap } from '../../../src/replica/index.js';
 import { GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
 import { HttpRpcDriver } from '../../../src/transport/http/index.js';
 import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
 import { scratchDirectory } from '../../storage/scratch.js';
-import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { POOL_BACKENDS, usePoolBackends } from '../../support/pool-backends.js';
+import { POOL_BACKENDS } from '../../support/pool-backends.js';
 import { compiledThreads } from '../../thread/threads.js';
 import { graftHere } from '../graft-here.js';
+import { usePoolServers } from './pool-servers.js';
 import { closedAfterTest, graftJson as graft, ScheduledJobs } from './scheduled-jobs.js';
 
 const CONFIG = `
@@ -33,23 +33,8 @@ authorization { users: [
 const LIMIT = { timeout: 30_000, interval: 100 };
 const FAILED = { name: 'mail', error: 'SMTP 451', last: { state: 'failed', isManual: true } };
 
-let server: JetstreamCluster;
-let voter: Voter;
-const login = (user: string) => ({ servers: server.urls.join(), user, pass: 'x' });
-const as = (user: string) => ['--server', server.urls.join(), '--user', user, '--password', 'x'];
+const { login, as, memberOptions, operatorFlags } = usePoolServers(CONFIG);
 const names = (count: number) => Array.from({ length: count }, (_, index) => `a${index}`);
-
-beforeAll(async () => {
-  server = await JetstreamCluster.start(1, CONFIG);
-  const rpc = new NatsRpcDriver(login('all'));
-  voter = await Voter.start({ id: 'v', voters: ['v'], directory: new MemoryJournal(), rpc, promiseMs: 2_000 });
-});
-afterAll(async () => {
-  await voter.close();
-  await server[Symbol.asyncDispose]();
-});
-
-const backends = usePoolBackends(() => server.urls);
 
 async function expectOneRun(jobs: ScheduledJobs, request: () => Promise<Date | { scheduledAt: string }>) {
   const before = [...jobs.runs];
@@ -61,14 +46,12 @@ async function expectOneRun(jobs: ScheduledJobs, request: () => Promise<Date | {
 }
 
 async function joinPool(backend: string, name: string, user = 'service'): Promise<Pool> {
-  const bucket = backend === 'postgres' ? backends.options(backend) : { jetstream: login('bucket') };
-  const options = backend === 'voters' ? { rpc: new NatsRpcDriver(login(user)) } : { ...bucket, promiseMs: 2_000 };
+  const options = memberOptions(backend, user);
   return closedAfterTest(await Pool.join({ name, ...options })).on('asyncError', () => undefined);
 }
 
 describe.each(POOL_BACKENDS)('a pool on %s', (backend) => {
-  const natsFlags = () => (backend === 'voters' ? as('operator') : ['--jetstream', ...as('bucket')]);
-  const flags = (pool: string) => ['--pool', pool, ...(backend === 'postgres' ? backends.flags(backend) : natsFlags())];
+  const flags = (pool: string) => operatorFlags(backend, pool);
 
   test('the leader, another member and the command each cause one run, and status shows how they ended', async () => {
     const jobs = new ScheduledJobs();
