@@ -7,7 +7,7 @@ import { forEachAtOnce } from '../runtime/concurrency.js';
 import { parseScheduleRecord } from './core/record-json.js';
 import { removedRecord, withPauseRequests } from './core/request-rules.js';
 import { isRemoved, type ScheduleStatus } from './core/schedule.js';
-import { statusOf } from './core/schedule-status.js';
+import { byScheduleName, statusOf } from './core/schedule-status.js';
 import type { TriggerOutcome } from './core/trigger.js';
 import type { ScheduleStore, WatchedScheduleStore } from './options.js';
 import { nearestSchedule, type TriggerCall, unconfirmedTrigger, unknownSchedule } from './remote-trigger.js';
@@ -37,10 +37,7 @@ export async function withoutLeader(
   const outcome = store && mayBypass(command, error) ? await serveFromStore(store, call) : undefined;
   if (outcome !== undefined) return outcome;
   if (error.code !== 'NO_LEADER') throw error;
-  if (command === 'remove' && store === undefined) {
-    const advice = 'pass its store to remove(), or delete the record there';
-    throw new GraftError('INVALID_OPTION', `only its store can remove schedule ${schedule}: ${advice}`);
-  }
+  if (command === 'remove' && store === undefined) throw storeNeeded(schedule);
   const known = access.names();
   if (known.includes(schedule)) throw error;
   const stored = bucket === undefined ? [] : await storedNames(bucket, clock, signal);
@@ -52,19 +49,33 @@ export async function withoutLeader(
   throw isCertain || nearestSchedule(schedule, names) !== undefined ? unknownSchedule(schedule, names) : error;
 }
 
-/** The status of every record in a bucket. */
-export async function listStored(
-  bucket: WatchedScheduleStore,
-  clock: Clock,
-  signal: AbortSignal,
-): Promise<ScheduleStatus[]> {
-  const listed: ScheduleStatus[] = [];
-  await forEachAtOnce(await storedNames(bucket, clock, signal), READS_AT_ONCE, async (name) => {
-    const text = await withStoreTimeout(clock, signal, (waiting) => bucket.peek(name, waiting));
-    const status = storedStatus(name, text, clock);
-    if (status !== undefined) listed.push(status);
-  });
-  return listed;
+export function storeNeeded(schedule: string): GraftError {
+  const advice = 'pass its store to remove(), or delete the record there';
+  return new GraftError('INVALID_OPTION', `only its store can remove schedule ${schedule}: ${advice}`);
+}
+
+/**
+ * Lists the records in a bucket, and the schedules that instances have reported, sorted by name. A report with a history is
+ * that of a leader. It replaces the record, since only the leader knows its store. Any other report only adds to the record.
+ */
+export async function listSchedules(
+  reports: readonly ScheduleStatus[],
+  bucket: WatchedScheduleStore | undefined,
+  { clock, signal }: Pick<TriggerCall, 'clock' | 'signal'>,
+): Promise<readonly ScheduleStatus[]> {
+  const listed = new Map<string, ScheduleStatus>();
+  if (bucket !== undefined) {
+    await forEachAtOnce(await storedNames(bucket, clock, signal), READS_AT_ONCE, async (name) => {
+      const text = await withStoreTimeout(clock, signal, (waiting) => bucket.peek(name, waiting));
+      const status = storedStatus(name, text, clock);
+      if (status !== undefined) listed.set(name, status);
+    });
+  }
+  for (const report of reports) {
+    const stored = report.runs === undefined ? listed.get(report.name) : undefined;
+    listed.set(report.name, { ...report, ...stored, problem: report.problem ?? stored?.problem });
+  }
+  return [...listed.values()].sort(byScheduleName);
 }
 
 /** A silent leader may still have the schedule. One of release 2.0 would lose the outcome of its run to a pause. */
@@ -76,7 +87,10 @@ function mayBypass(command: TriggerCall['command'], { code }: GraftError): boole
 }
 
 /** Resolves with `undefined` if the store has no such schedule. */
-async function serveFromStore(store: ScheduleStore, call: TriggerCall): Promise<TriggerOutcome | undefined> {
+export async function serveFromStore(
+  store: ScheduleStore,
+  call: Omit<TriggerCall, 'timeoutMs'>,
+): Promise<TriggerOutcome | undefined> {
   const { schedule: name, id, command, clock, signal } = call;
   const stored = new StoredRecord({ name, store, clock });
   for (;;) {

@@ -17,7 +17,9 @@ import {
   type GroupSchedule,
   type ScheduleGroupJob,
   type ScheduleGroupOptions,
+  shardElection,
   shardGroupName,
+  shardOf,
   splitName,
 } from './group-list.js';
 import type { TrackJob } from './job-attempt.js';
@@ -118,6 +120,12 @@ export class Schedules {
 
   names(): readonly string[] {
     return [...this.#registered.keys(), ...[...this.#groups.values()].flatMap((group) => group.names())];
+  }
+
+  /** The election whose leader runs one of this instance's schedules. */
+  electionOf(name: string): string {
+    const [group, id] = splitName(name);
+    return this.#groups.has(group) ? shardElection(group, shardOf(id)) : name;
   }
 
   /** Whether its record is not in the pool's bucket. */

@@ -276,6 +276,18 @@ test('list() shows an invalid entry, and one that its owner does not have yet, o
   ]);
 });
 
+test('list() does not wait for each schedule of a shard that nobody leads', async () => {
+  const { sim, first } = await start(
+    ['a'],
+    tenants(640).map(({ id }) => ({ id, pattern: '0 3 * * *' })),
+  );
+  await sim.run(first.pool.drain());
+  const startMs = sim.clock.nowMs();
+  const listed = await sim.clock.settled(first.pool.schedules.list(), 600_000);
+  expect(listed.filter(({ problem }) => problem?.includes('nobody leads'))).toHaveLength(640);
+  expect(sim.clock.nowMs() - startMs).toBeLessThan(45_000);
+});
+
 test('no name is suggested among thousands, since that would block the event loop', () => {
   const names = tenants(10_000).map(({ id }) => `digest.tenant-${id}`);
   expect(unknownSchedule('digest.tenant-t1x', names).message).not.toMatch(/did you mean/);

@@ -1,8 +1,8 @@
 import { GraftError } from '../../base/errors.js';
 import type { Clock } from '../../runtime/clock.js';
 import { byScheduleName } from '../../schedule/core/schedule-status.js';
-import { withoutLeader } from '../../schedule/direct-access.js';
-import { stillScheduled, TRIGGER_TIMEOUT_MS } from '../../schedule/remote-trigger.js';
+import { serveFromStore, storeNeeded } from '../../schedule/direct-access.js';
+import { stillScheduled, unknownSchedule } from '../../schedule/remote-trigger.js';
 import type { ScheduleAccess } from '../../schedule/schedule-controls.js';
 import type { Schedules } from '../../schedule/schedules.js';
 
@@ -45,9 +45,10 @@ export function nodeScheduleAccess(
       }
       assertOpen(command);
       if (schedules.has(schedule)) throw stillScheduled(schedule);
-      const call = { schedule, id: '', command, clock: node.reporter.clock, timeoutMs: TRIGGER_TIMEOUT_MS, signal };
-      const access = { bucket: undefined, store, names: () => schedules.names() };
-      return await withoutLeader(access, call, new GraftError('NO_LEADER', `nobody leads schedule ${schedule}`));
+      if (store === undefined) throw storeNeeded(schedule);
+      const outcome = await serveFromStore(store, { schedule, id: '', command, clock: node.reporter.clock, signal });
+      if (outcome === undefined) throw unknownSchedule(schedule, schedules.names());
+      return outcome;
     },
   };
 }

@@ -1,9 +1,8 @@
 import { GraftError } from '../../base/errors.js';
 import { systemClock } from '../../runtime/clock.js';
 import type { ListedSchedules } from '../../schedule/core/schedule-json.js';
-import { byScheduleName } from '../../schedule/core/schedule-status.js';
 import type { TriggerOutcome } from '../../schedule/core/trigger.js';
-import { listStored, withoutLeader } from '../../schedule/direct-access.js';
+import { listSchedules, withoutLeader } from '../../schedule/direct-access.js';
 import { electionsOf } from '../../schedule/group-list.js';
 import { stillScheduled, type TriggerCall, triggerOnLeader } from '../../schedule/remote-trigger.js';
 import { isElectionName, type PoolName } from '../core/ids.js';
@@ -51,17 +50,15 @@ export async function triggerInPool(client: PoolClient, pool: PoolName, call: Tr
   );
 }
 
-/** Does what `Pool.schedules.list` does. A leader's report counts, since only it knows its store, and why it is blocked. */
+/** Does what `Pool.schedules.list` does. */
 export async function listInPool(client: PoolClient, pool: PoolName, signal: AbortSignal): Promise<ListedSchedules> {
   const { schedules = [], omittedSchedules = 0 } = await client.overview(pool, { timeoutMs: QUERY_TIMEOUT_MS, signal });
   if (client.records === undefined) return { schedules, omittedSchedules };
-  const stored = await listStored(client.records, systemClock, signal).catch((error: unknown) => {
+  const all = await listSchedules(schedules, client.records, { clock: systemClock, signal }).catch((error: unknown) => {
     throw client.refusal ?? error;
   });
-  // A group with a store of its own has no records here, so its summary stays.
-  const reported = schedules.filter(
-    ({ name, counts }) => !counts || !stored.some((each) => each.name.startsWith(`${name}.`)),
-  );
-  const all = [...reported, ...stored, ...reported.filter(({ problem, runs }) => problem ?? runs)];
-  return { schedules: [...new Map(all.map((status) => [status.name, status])).values()].sort(byScheduleName) };
+  // A group with a store of its own has no records here, so only then does its summary stay.
+  const hasRecords = (group: string): boolean =>
+    all.some(({ name, runs }) => runs !== undefined && name.startsWith(`${group}.`));
+  return { schedules: all.filter(({ name, counts }) => counts === undefined || !hasRecords(name)) };
 }

@@ -4,9 +4,8 @@ import { forEachAtOnce } from '../../runtime/concurrency.js';
 import { ChildSignal, nextTurn, untilAborted, type Waiting } from '../../runtime/timeouts.js';
 import type { ScheduleStatus } from '../../schedule/core/schedule.js';
 import { parseScheduleStatus } from '../../schedule/core/schedule-json.js';
-import { byScheduleName } from '../../schedule/core/schedule-status.js';
 import { readTriggerRequest, type TriggerOutcome } from '../../schedule/core/trigger.js';
-import { listStored, withoutLeader } from '../../schedule/direct-access.js';
+import { listSchedules, withoutLeader } from '../../schedule/direct-access.js';
 import { electionsOf } from '../../schedule/group-list.js';
 import {
   stillScheduled,
@@ -81,26 +80,37 @@ export class PoolTriggers implements ScheduleAccess {
     const stop = new ChildSignal(signal, this.#closed.signal);
     try {
       stop.signal.throwIfAborted();
-      const stored = member.scheduleStore && (await listStored(member.scheduleStore, clock, stop.signal));
-      const listed = new Map(stored?.map((status) => [status.name, status]));
-      const askLeader = (name: string): Promise<Partial<ScheduleStatus> | undefined> =>
-        this.send(name, 'status', { signal }).then(
-          ({ status }) => parseScheduleStatus(status),
-          (error: unknown) => ({ problem: causeText(error) }),
-        );
+      const reports: ScheduleStatus[] = [];
+      const unreachable = new Map<string, string>();
       await forEachAtOnce(schedules.names(), QUERIES_AT_ONCE, async (name) => {
         // Checking the patterns of a large group at once would block the event loop.
         await nextTurn(clock);
-        const [own, known] = [
-          schedules.statusOf(name),
-          schedules.hasOwnStore(name) ? await askLeader(name) : listed.get(name),
-        ];
+        const own = { ...schedules.statusOf(name), runs: undefined };
+        const led = schedules.hasOwnStore(name) ? await this.#askLeader(name, unreachable, signal) : undefined;
         stop.signal.throwIfAborted();
-        listed.set(name, { ...own, ...known, problem: own.problem ?? known?.problem });
+        reports.push({ ...own, ...led, problem: own.problem ?? led?.problem });
       });
-      return [...listed.values()].sort(byScheduleName);
+      return await listSchedules(reports, member.scheduleStore, { clock, signal: stop.signal });
     } finally {
       stop.detach();
+    }
+  }
+
+  /** @param unreachable the failures so far, by election. Otherwise each schedule of a shard would wait for the same timeout. */
+  async #askLeader(
+    name: string,
+    unreachable: Map<string, string>,
+    signal: AbortSignal | undefined,
+  ): Promise<Partial<ScheduleStatus> | undefined> {
+    const election = this.#deps.schedules.electionOf(name);
+    if (unreachable.has(election)) return { problem: unreachable.get(election) };
+    try {
+      return parseScheduleStatus((await this.send(name, 'status', { signal })).status);
+    } catch (error) {
+      if (error instanceof GraftError && (error.code === 'NO_LEADER' || error.code === 'NO_ANSWER')) {
+        unreachable.set(election, `the leader of ${election} cannot be asked: ${error.message}`);
+      }
+      return { problem: causeText(error) };
     }
   }
 
