@@ -25,7 +25,9 @@ class World {
   readonly nodes = [];
   overlaps = 0;
 
-  constructor(seed) {
+  /** @param isNew whether the vote files are new. During that startup wait, 2.0 sends more pre-votes. */
+  constructor(seed, { isNew = false } = {}) {
+    this.isNew = isNew;
     this.seed = seed;
     this.rng = this.rngOf('z');
     this.network = new MemoryNetwork({ clock: this.clock, rng: this.rng, delayMs: [0.5, 2 + 10 * (seed % 3)] });
@@ -75,7 +77,7 @@ class World {
       ...options,
       clock,
       rng,
-      log: { open: () => memory.open(), close: () => memory.close(), save },
+      log: { open: async () => ({ ...(await memory.open()), isNew: this.isNew }), close: () => memory.close(), save },
       rpc: new MockRpcDriver(this.network, { clock }),
       handler: { stateChange, asyncError() {} },
     });
@@ -173,7 +175,7 @@ test.each([{}, { interop: true }, { preVote: false }])(
     for (const seed of SEEDS) {
       const traces = [];
       for (const build of [released, current]) {
-        const world = await new World(seed).start(allOf(build, 3), options);
+        const world = await new World(seed, { isNew: Object.keys(options).length > 0 }).start(allOf(build, 3), options);
         for (const member of world.nodes) member.writeMs = 200 + 100 * (seed % 8);
         world.kill(world.leaders[0] ?? world.nodes[0]);
         await world.clock.advance(6_000);
@@ -183,6 +185,22 @@ test.each([{}, { interop: true }, { preVote: false }])(
     }
   },
 );
+
+test('a new cluster elects as soon as on 2.0, with a third of the messages', LIMIT, async () => {
+  const sums = [];
+  for (const build of [released, current]) {
+    const sum = { ms: 0, frames: 0 };
+    for (let seed = 1; seed <= 100; seed++) {
+      const { trace } = await new World(seed, { isNew: true }).start(allOf(build, 3));
+      const electedAt = trace.findIndex((line) => line.includes('"LEADER"'));
+      sum.ms += Number.parseFloat(trace[electedAt]);
+      sum.frames += trace.slice(0, electedAt).filter((line) => line.includes(' frame ')).length;
+    }
+    sums.push(sum);
+  }
+  expect(sums[1].ms).toBeLessThan(sums[0].ms * 1.01);
+  expect(sums[1].frames).toBeLessThan(sums[0].frames / 3);
+});
 
 describe('a failover is no slower than on 2.0 if the successor', () => {
   const deafen = (world, { id }) => {
@@ -213,7 +231,7 @@ describe('a failover is no slower than on 2.0 if the successor', () => {
 test.each([3, 200, 300])('a cluster of both releases fails over with writes of %i ms', LIMIT, async (writeMs) => {
   for (const seed of SEEDS) {
     const builds = allOf(undefined, seed % 2 === 0 ? 3 : 5).map((_, at) => ((seed >> at) & 2 ? current : released));
-    const world = await new World(seed).start([current, released, ...builds.slice(2)]);
+    const world = await new World(seed, { isNew: true }).start([current, released, ...builds.slice(2)]);
     for (const member of world.nodes) member.writeMs = writeMs;
     expect(await world.failOver(20_000), `seed ${seed}`).toBeLessThan(20_000);
     await world.clock.advance(2_000);

@@ -179,8 +179,9 @@ describe('a successor that waits for a write in close()', () => {
     await world.run(1);
     world.network.heal();
     const startMs = world.clock.nowMs();
+    const { term } = leader.election.status();
     void leader.election.stepDown();
-    await world.until(() => world.leader !== undefined && world.leader.replica !== leader);
+    await world.until(() => world.leader?.replica.election.status().term > term);
     await world.settled(Promise.all([other.replica.propose('next'), closed]));
     return world.clock.nowMs() - startMs;
   }

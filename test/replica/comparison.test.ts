@@ -94,6 +94,9 @@ describe('a replica is rolled back to code that lacks a command', () => {
   test('without a declared version it stops afterwards, names the entry, and can be refilled', async () => {
     const world = await rolledBack(Newer);
     const c = named(world, 'c');
+    // Let the rounds after the restart end. One that began before both others had applied the entry would find no majority.
+    await world.until(() => statusOf(c).verifiedIndex === statusOf(world.leader ?? c).lastIndex);
+    await world.clock.advance(1_000);
     await outcomeOf(world, 'c', 'double');
     const index = statusOf(c).appliedIndex;
     await world.until(() => isClosed(c), 2_500);

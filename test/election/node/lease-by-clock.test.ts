@@ -221,7 +221,10 @@ describe('a block of 600 ms begins between a timer and its look at the clock (do
       ...(each === 'a' && { priority: 9 }),
       ...(each === id && { clock, rpc: new MockRpcDriver(sim.network, { clock: base }) }),
     }));
-    await sim.clock.advance(2000);
+    await sim.clock.advance(1000);
+    // A priority chooses the successor, not the winner of the first election.
+    if (sim.elected.leader.node.id !== 'a') await sim.run(sim.elected.leader.node.stepDown());
+    await sim.clock.advance(1000);
     expect(sim.elected.leader.node.id).toBe('a');
     const look = await sim.run(
       new Promise<() => void>((resolve) => {

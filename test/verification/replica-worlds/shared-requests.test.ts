@@ -232,11 +232,16 @@ test('while a read is pending, those of one turn share a request, and a signal r
 
 /** Reads on a follower after a write, while the answer to an earlier read is still on its way. */
 async function readBehindEarlierRead(): Promise<number> {
-  const { world, leader, follower } = await start();
+  const { world, leader, follower, sent } = await start();
   const { receive } = Reads.prototype;
   const delayed: (() => void)[] = [];
   const spy = vi.spyOn(Reads.prototype, 'receive').mockImplementation(function (this: Reads, message) {
-    delayed.push(() => receive.call(this, message));
+    // A probe of the other follower may be answered first.
+    const isOwn = sent('readRequest').some(
+      ([, { from, origin, serial }]) => from === follower.id && origin === message.origin && serial === message.serial,
+    );
+    if (isOwn) delayed.push(() => receive.call(this, message));
+    else receive.call(this, message);
   });
   follower.isDiskHanging = true;
   void follower.replica.read(() => 0);

@@ -64,6 +64,7 @@ export class SimulatedReplicas extends StoryWorld {
   #starts = 0;
   #more: Partial<ReplicationOptions> = {};
   #format: 1 | 2 = 2;
+  #segmentBytes: number | undefined;
 
   constructor() {
     super(1, [1, 3], LIMIT_MS);
@@ -73,11 +74,13 @@ export class SimulatedReplicas extends StoryWorld {
     more: Partial<ReplicationOptions> = {},
     format: 1 | 2 = 2,
     createMachine?: (id: string) => Tally,
+    segmentBytes?: number,
   ): Promise<SimulatedReplicas> {
     const world = new SimulatedReplicas();
     world.createMachine = createMachine ?? world.createMachine;
     world.#more = more;
     world.#format = format;
+    world.#segmentBytes = segmentBytes;
     const starting = VOTERS.map((id) => world.#start(id));
     await world.until(() => world.replicas.length === VOTERS.length);
     await Promise.all(starting);
@@ -118,6 +121,7 @@ export class SimulatedReplicas extends StoryWorld {
       new SimulatedLogStorage({
         owner: { cluster: parseClusterName('tally'), id: parseNodeId(id) },
         rng,
+        segmentBytes: this.#segmentBytes,
         passage: async (step, land) => {
           const machine = this.replicas.find((each) => each.id === id);
           while (machine?.isDiskHanging) await new Promise<void>((resolve) => this.clock.setTimer(10, resolve));

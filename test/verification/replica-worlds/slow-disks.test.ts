@@ -5,9 +5,12 @@ import { SimulatedReplicas } from './simulated-replicas.js';
 
 afterEach(() => void vi.restoreAllMocks());
 
+const SEGMENT_BYTES = 524_288;
+
 /** @param syncMs the duration of a sync on each machine, the leader's first. */
 async function withDisks(...syncMs: number[]) {
-  const world = await SimulatedReplicas.start({ timeoutMs: 15_000 });
+  // With the small default segments, every fourth write would begin a new one and take two syncs.
+  const world = await SimulatedReplicas.start({ timeoutMs: 15_000 }, 2, undefined, SEGMENT_BYTES);
   const { leader } = world;
   const followers = world.replicas.filter((machine) => machine !== leader);
   await world.settled(leader.replica.propose('before'));

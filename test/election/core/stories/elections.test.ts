@@ -85,6 +85,30 @@ describe('cold start', () => {
     `);
   });
 
+  test('a node with a new log sends one pre-vote early in its startup wait, and the next just before the end', () => {
+    const cluster = new Cluster({
+      nodes: { a: {}, b: { draw: 0.5 }, c: { draw: 0.55 } },
+      all: { isNew: true, term: 0 },
+    });
+    expect(cluster.startAll().runTo(900).transcript.take()).toMatchInlineSnapshot(`
+      "     0  -- a starts
+           0  -- b starts
+           0  -- c starts
+         100  a -> b c: would you vote for me, term 1?
+         100  a: FOLLOWER -> PRE_CANDIDATE, term 0 (electionTimeout)
+         101  b -> a: I would: no, term 0, ask later
+         101  c -> a: I would: no, term 0, ask later
+         150  b -> a c: would you vote for me, term 1?
+         150  b: FOLLOWER -> PRE_CANDIDATE, term 0 (electionTimeout)
+         151  a -> b: I would: no, term 0, ask later
+         151  c -> b: I would: no, term 0, ask later
+         155  c -> a b: would you vote for me, term 1?
+         155  c: FOLLOWER -> PRE_CANDIDATE, term 0 (electionTimeout)
+         156  a -> c: I would: no, term 0, ask later
+         156  b -> c: I would: no, term 0, ask later"
+    `);
+  });
+
   test('five nodes with new logs wait electionTimeoutMax, and still elect at the first attempt', () => {
     const nodes = { a: {}, b: { draw: 0.5 }, c: { draw: 0.55 }, d: { draw: 0.57 }, e: { draw: 0.52 } };
     const cluster = new Cluster({ nodes, all: { isNew: true, term: 0 } }).startAll().runTo(990);
@@ -92,26 +116,26 @@ describe('cold start', () => {
     cluster.runTo(1100);
     expect(cluster.leaders).toHaveLength(1);
     expect(cluster.transcript.take()).toMatchInlineSnapshot(`
-      "  1001  b -> a: I would: yes, term 1
-        1001  c -> a: I would: yes, term 1
-        1001  d -> a: I would: yes, term 1
-        1001  e -> a: I would: yes, term 1
-        1002  a: PRE_CANDIDATE -> CANDIDATE, term 1 (won)
-        1002  a -> b c d e: vote for me, term 1
-        1003  b: PRE_CANDIDATE -> FOLLOWER, term 1 (newerTerm)
-        1003  c: PRE_CANDIDATE -> FOLLOWER, term 1 (newerTerm)
-        1003  d: PRE_CANDIDATE -> FOLLOWER, term 1 (newerTerm)
-        1003  e: PRE_CANDIDATE -> FOLLOWER, term 1 (newerTerm)
-        1003  b -> a: vote: yes, term 1
-        1003  c -> a: vote: yes, term 1
-        1003  d -> a: vote: yes, term 1
-        1003  e -> a: vote: yes, term 1
-        1004  a -> b c d e: I lead term 1
-        1005  b -> a: heard, term 1
-        1005  c -> a: heard, term 1
-        1005  d -> a: heard, term 1
-        1005  e -> a: heard, term 1
-        1006  a: CANDIDATE -> LEADER, term 1 (won)"
+      "  1006  b -> a: I would: yes, term 1
+        1006  c -> a: I would: yes, term 1
+        1006  d -> a: I would: yes, term 1
+        1006  e -> a: I would: yes, term 1
+        1007  a: PRE_CANDIDATE -> CANDIDATE, term 1 (won)
+        1007  a -> b c d e: vote for me, term 1
+        1008  b: PRE_CANDIDATE -> FOLLOWER, term 1 (newerTerm)
+        1008  c: PRE_CANDIDATE -> FOLLOWER, term 1 (newerTerm)
+        1008  d: PRE_CANDIDATE -> FOLLOWER, term 1 (newerTerm)
+        1008  e: PRE_CANDIDATE -> FOLLOWER, term 1 (newerTerm)
+        1008  b -> a: vote: yes, term 1
+        1008  c -> a: vote: yes, term 1
+        1008  d -> a: vote: yes, term 1
+        1008  e -> a: vote: yes, term 1
+        1009  a -> b c d e: I lead term 1
+        1010  b -> a: heard, term 1
+        1010  c -> a: heard, term 1
+        1010  d -> a: heard, term 1
+        1010  e -> a: heard, term 1
+        1011  a: CANDIDATE -> LEADER, term 1 (won)"
     `);
   });
 

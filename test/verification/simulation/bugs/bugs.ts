@@ -130,7 +130,7 @@ export const BUGS: readonly Bug[] = [
   }),
   elector('WithLeaseFromReceipt', 'lease from receipt instead of send', '8', {
     breaks: ['a shown LEADER holds a lease'],
-    firstSeed: 19,
+    firstSeed: 26,
     withinSeeds: 300,
   }),
   elector('WithVotesNotStoodBy', 'votes that promise not stood by', '8', {
@@ -170,7 +170,7 @@ export const BUGS: readonly Bug[] = [
   }),
   elector('WithLeaseResumed', 'lease resumed after TimeoutNow', '9', {
     breaks: ['fencing tokens rise', 'no lease while handing over', 'leases never overlap'],
-    firstSeed: 16,
+    firstSeed: 46,
     withinSeeds: 300,
   }),
   elector('WithTransferFlagKept', 'transfer flag kept for the next campaign', '9', {
@@ -180,7 +180,7 @@ export const BUGS: readonly Bug[] = [
   }),
   elector('WithRoundInNews', 'news of a newer term counted as an answer', '11', {
     breaks: ['answers are asked for', 'a shown LEADER holds a lease'],
-    firstSeed: 16,
+    firstSeed: 24,
     withinSeeds: 500,
   }),
   part(WRITER, 'WriterThatDoesNotWait', 'write not waited for', '1', {

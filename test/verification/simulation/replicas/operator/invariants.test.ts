@@ -77,8 +77,7 @@ describe('a world notices', () => {
 
   test('a recovered node that ignores a working cluster', async () => {
     vi.spyOn(Succession.prototype, 'onForeign').mockReturnValue({ kind: 'none' });
-    const story = [{ ...at(3_000, 'transfer', 'b'), via: 'LEADER' }, at(5_000, 'force')];
-    expect(await outcomeOf(...story)).toEqual(['no cluster is replaced by accident']);
+    expect(await outcomeOf(at(5_000, 'force', 'FOLLOWER'))).toEqual(['no cluster is replaced by accident']);
   });
 
   test('a replica that founds a cluster without graft init', async () => {

@@ -294,8 +294,8 @@ export class OperatorWorld
     return this;
   }
 
-  protected resolveRole(): string {
-    return (this.servers.find(({ isLeader }) => isLeader) ?? this.servers[0]).id;
+  protected resolveRole(role: Whom): string {
+    return (this.servers.find(({ isLeader }) => (role === 'FOLLOWER' ? !isLeader : isLeader)) ?? this.servers[0]).id;
   }
 
   protected describeFault(fault: OperatorFault, nameOf: (whom: Whom) => string): string {
