@@ -1,5 +1,6 @@
 // What has gone wrong with moving replicas in other systems. Each test names the reports that it comes from.
 import { expect, test } from 'vitest';
+import { never } from '../../../src/testing/disk/write-faults.js';
 import { Hosts } from '../hosts.js';
 import {
   addHost,
@@ -87,8 +88,12 @@ test('redpanda#8322, nats-server#8540: cancelled moves to a dead host end, and f
       .peek(name)
       .replica.members.peek()
       .some(({ snapshot }) => snapshot);
+  // The second transfer queues behind the first on the link, so the first must not be able to finish.
+  await hosts.until(() => cancelled.some(isSending));
+  hosts.beforeWrite.set('c', never);
   await hosts.until(() => cancelled.every(isSending));
   hosts.kill('c');
+  hosts.beforeWrite.delete('c');
   await hosts.clock.advance(FAILOVER_MS);
   for (const name of cancelled) await move(hosts, name, ['a']);
   for (const name of cancelled) await untilPlaced(hosts, name, ['a']);
