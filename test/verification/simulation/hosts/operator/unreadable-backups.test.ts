@@ -6,16 +6,14 @@ import type { OperatorPlan } from './plan.js';
 import { HOST_OPERATOR_SCENARIO } from './scenario.js';
 import { action, storyPlan } from './stories.js';
 
-/** A founder is down before the upgrade, and an unreadable backup is restored under the name of a removed group. */
-const EARLY_RESTORE_SEED = 14_779;
 const REPAIRED = { breaks: undefined, isRemoved: true };
 
 afterEach(() => vi.restoreAllMocks());
 
-async function outcomeOf(seed: number, schedule?: OperatorPlan['schedule']) {
+async function outcomeOf(seed: number, schedule: OperatorPlan['schedule']) {
   let isRemoved = false;
   const { breach } = await runScenario(HOST_OPERATOR_SCENARIO, seed, {
-    plan: (drawn) => (schedule === undefined ? drawn : storyPlan(schedule, 18_000)),
+    plan: () => storyPlan(schedule, 18_000),
     trace: (line) => (isRemoved ||= line.includes('removing an unreadable group succeeds')),
   });
   return { breaks: breach?.invariant, isRemoved };
@@ -25,8 +23,13 @@ function restore(voters?: string[]) {
   return { ...action('restoreUnreadable', { name: 'p1', voters }), atMs: 9_000 };
 }
 
-test(`hosts rest once the group of an unreadable backup is removed: seed ${EARLY_RESTORE_SEED}`, async () => {
-  expect(await outcomeOf(EARLY_RESTORE_SEED)).toEqual(REPAIRED);
+test('hosts rest once the group of an unreadable backup is removed, if it has the name of a removed group', async () => {
+  const schedule = [
+    { ...action('outage', { whom: 'b' }), atMs: 3_000 },
+    { ...action('remove', { via: 'c' }), atMs: 8_000 },
+    { ...action('restoreUnreadable', { via: 'c', whom: 'c', voters: ['c'], manner: 'twice' }), atMs: 11_000 },
+  ];
+  for (const seed of [1, 2, 3]) expect(await outcomeOf(seed, schedule)).toEqual(REPAIRED);
 });
 
 test.each([
