@@ -38,6 +38,27 @@ describe('balancing', () => {
     const { crash } = await start();
     expect([await crash(5_000), await crash(5_000), await crash(5_000)]).toEqual([true, true, true]);
   });
+
+  /** The healthy hosts succeed the preferred one in turn. Returns whether it leads again after each of six crashes. */
+  async function crashWithSuccessorsInTurn(): Promise<boolean[]> {
+    const { hosts, others, crash } = await start();
+    const leadsAgain: boolean[] = [];
+    for (const successor of [...others, ...others, ...others]) {
+      await hosts.handTo(successor, 'g0');
+      leadsAgain.push(await crash(9_000));
+    }
+    return leadsAgain;
+  }
+
+  test('healthy hosts that lead in turn keep their backoffs', async () => {
+    // Each waits 3 s, then 6 s, and then 12 s, which is longer than the preferred host stays up.
+    expect(await crashWithSuccessorsInTurn()).toEqual([true, true, true, true, false, false]);
+  });
+
+  test('mutant: if terms are not counted, the turn of one resets the backoff of the other', async () => {
+    vi.spyOn(LeaderRules.prototype, 'resetsBalanceBackoff').mockImplementation((forMs) => forMs >= 15_000);
+    expect(await crashWithSuccessorsInTurn()).toEqual(Array(6).fill(true));
+  });
 });
 
 describe('calls', () => {

@@ -31,9 +31,3 @@ test('seed 60: a group stays away from a host in a crash loop, unless each leade
   vi.spyOn(LeaderRules.prototype, 'resetsBalanceBackoff').mockReturnValue(true);
   expect(await breachOf(UNWELL_HOSTS, 60)).toMatchObject(noProgress(/has restarts/));
 });
-
-test('seed 14055: healthy hosts that lead in turn keep their backoffs, unless terms are not counted', async () => {
-  expect(await breachOf(UNWELL_HOSTS, 14055)).toBeUndefined();
-  vi.spyOn(LeaderRules.prototype, 'resetsBalanceBackoff').mockImplementation((forMs) => forMs >= 15_000);
-  expect(await breachOf(UNWELL_HOSTS, 14055)).toMatchObject(noProgress(/has delay/));
-});
