@@ -14,12 +14,14 @@ interface StreamLimits {
   readonly bytes: number;
 }
 
+type SentBody = Pick<OutgoingStream, 'bytes' | 'startMs'>;
+
 /** Every stream begins with these limits. The times bound the delay at a gateway that holds a body back until it is complete. */
 const SHORT_STREAM: StreamLimits = { idleMs: 5, durationMs: 50, bytes: 16_384 };
 /** Only a response shows that the connection still works, so even these are short. */
 const LONG_STREAM: StreamLimits = { idleMs: 50, durationMs: 250, bytes: MAX_STREAM_BYTES };
 
-/** The sender's side of one streamed body. It ends when the queue stays empty, or has more than fits. */
+/** The sender's side of one streamed body. It ends when the queue stays empty, or the body is nearly full. */
 export class OutgoingStream implements AsyncIterable<Buffer> {
   readonly limits: StreamLimits;
   readonly startMs = performance.now();
@@ -78,6 +80,8 @@ export class OutgoingStream implements AsyncIterable<Buffer> {
       this.#writtenAtMs = performance.now();
       if (this.#timer === undefined) this.#endIfDue();
       yield chunk;
+      // A message that does not fit waits a round trip for the response, so end while the peer still writes this one.
+      if (this.#bytes + chunk.length > this.limits.bytes) break;
       if (this.#queue.length > 0 || this.#isEnded || !this.#waitsForMore) continue;
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
@@ -134,13 +138,17 @@ export class StreamPolicy {
    * Sizes the next stream by the one that has just been answered. A gateway that buffers delivers a body all at once, so
    * streams through it stay short. The size follows the measured throughput, so that a slow link causes no timeout.
    */
-  resize(last: Pick<OutgoingStream, 'bytes' | 'startMs'>, response: PeerResponse | undefined, nowMs: number): void {
+  resize(last: SentBody, response: PeerResponse | undefined, nowMs: number): void {
     const spanMs = Number(response?.streamSpan);
-    const bounded = (limit: keyof StreamLimits, wanted: number): number =>
-      Math.round(Math.max(SHORT_STREAM[limit], Math.min(wanted, LONG_STREAM[limit])));
-    const durationMs = bounded('durationMs', 2 * spanMs);
-    const bytes = bounded('bytes', (2 * durationMs * last.bytes) / Math.max(1, nowMs - last.startMs));
-    this.#limits = spanMs >= 0 ? { idleMs: bounded('idleMs', 2 * spanMs), durationMs, bytes } : SHORT_STREAM;
+    const [idleMs, durationMs] = [bounded('idleMs', 2 * spanMs), bounded('durationMs', 2 * spanMs)];
+    this.#limits = spanMs >= 0 ? { idleMs, durationMs, bytes: bytesWithin(durationMs, last, nowMs) } : SHORT_STREAM;
+  }
+
+  /** A body that was too long for a stream has measured the link. If that is fast, such messages join the next stream. */
+  grow(last: SentBody, nowMs: number): void {
+    const { durationMs, bytes } = this.#limits;
+    if (this.#isOffered)
+      this.#limits = { ...this.#limits, bytes: Math.max(bytes, bytesWithin(durationMs, last, nowMs)) };
   }
 
   afterStream(response: PeerResponse | undefined, nowMs: number): void {
@@ -150,4 +158,13 @@ export class StreamPolicy {
     this.#pausedUntilMs = nowMs + this.#backoff.next(nowMs - this.#worksSinceMs);
     this.#worksSinceMs = undefined;
   }
+}
+
+function bounded(limit: keyof StreamLimits, wanted: number): number {
+  return Math.round(Math.max(SHORT_STREAM[limit], Math.min(wanted, LONG_STREAM[limit])));
+}
+
+/** What a stream of this duration may carry: twice the throughput of a body that has just been answered. */
+function bytesWithin(durationMs: number, { bytes, startMs }: SentBody, nowMs: number): number {
+  return bounded('bytes', (2 * durationMs * bytes) / Math.max(1, nowMs - startMs));
 }

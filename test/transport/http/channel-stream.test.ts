@@ -175,6 +175,18 @@ describe('a streamed body', () => {
     expect(await countWritten(traffic)).toBe(count);
   });
 
+  test('ends without waiting for the next message once another of that size would not fit', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+    const queue = new ChannelQueue(channelFrame);
+    queue.push(new Uint8Array(10_000));
+    const chunks = new OutgoingStream(queue)[Symbol.asyncIterator]();
+    await chunks.next();
+    const ended = vi.fn();
+    void chunks.next().then(ended);
+    await vi.advanceTimersByTimeAsync(0);
+    expect(ended).toHaveBeenCalledWith({ done: true });
+  });
+
   test('leaves the queue to the next request once its own has failed', async () => {
     const queue = new ChannelQueue(channelFrame);
     const stream = new OutgoingStream(queue);
@@ -231,6 +243,35 @@ describe('the limits of the next stream', () => {
     expect(policy.limits).toEqual(long);
     policy.resize({ bytes: 16_000, startMs: 0 }, response, tookMs);
     expect(policy.limits).toEqual(limits);
+  });
+
+  test.each([
+    ['grow after a whole body that was fast', answer(undefined), 5, 262_144],
+    ['grow to twice the throughput of a whole body', answer(undefined), 200, 32_768],
+    ['stay short after a whole body on a slow link', answer(undefined), 600, 16_384],
+    ['stay short after a whole body that failed at once', undefined, 1, 16_384],
+  ])('%s', (_, response, tookMs, bytes) => {
+    const policy = new StreamPolicy();
+    policy.afterWholeBody(response);
+    policy.grow({ bytes: 65_536, startMs: 0 }, tookMs);
+    expect(policy.limits).toEqual({ ...short, bytes });
+  });
+
+  test('let messages of 64 KiB, each sent after the last has arrived, share a request between two drivers', async () => {
+    await using cluster = await HttpCluster.of(['a', 'b']);
+    const [a, b] = [await cluster.join('a', patient), await cluster.join('b', patient)];
+    using resized = vi.spyOn(StreamPolicy.prototype, 'resize');
+    const haveShared = () => resized.mock.calls.some(([stream]) => stream.bytes > 2 * 65_536);
+    const channel = a.driver.openPeerChannel(() => undefined);
+    const [sent, received] = [[], []];
+    const send = () => {
+      sent.push(sent.length % 256);
+      channel.send(B, new Uint8Array(65_536).fill(sent.at(-1)));
+    };
+    b.driver.openPeerChannel((_, payload) => received.push(payload.at(-1)) && !haveShared() && send());
+    send();
+    await until(() => haveShared() && received.length === sent.length);
+    expect(received).toEqual(sent);
   });
 
   test('reach their longest times between two drivers, and no message is lost or reordered', async () => {
