@@ -194,7 +194,9 @@ test("the guide's simulation catches an id that execute() generates", async () =
   const program = await project.program('simulation', shown('runs: random id'));
   await using run = new RunningService(program, [], project.folder, { NODE_PATH: join(packages.sqlite, '..') });
   expect(await run.end()).toBe(1);
-  expect(run.output).toMatch(/replicas reach the same state.*id: '[\w-]{36}'.*id: '[\w-]{36}'/s);
+  expect(run.output).toMatch(
+    /(?:replicas reach the same state|a database survives a crash).*id: '[\w-]{36}'.*id: '[\w-]{36}'/s,
+  );
 });
 
 test('the runbook gets three processes past an endless list, and a refill works after the hook is removed', async () => {

@@ -264,3 +264,22 @@ describe('a world of a test', () => {
     expect(() => world.strike({ kind: 'pause', whom: 'n9', forMs: 1 })).toThrow(/n9 is no machine.*n0, n1, n2/);
   });
 });
+
+test.each([1, 2, 3, 4, 5])('close() starts no further leadership, whichever node leads: seed %i', async (seed) => {
+  const leaders: string[] = [];
+  const world = await World.start({
+    seed,
+    voters: ['a', 'b', 'c'],
+    service: ({ id }) => ({
+      run: (node) =>
+        node.lead(async ({ sleep }) => {
+          leaders.push(id);
+          for (;;) await sleep(100);
+        }),
+    }),
+  });
+  const { id } = await world.untilLeader();
+  await world.run(1_000);
+  await world.close();
+  expect(leaders).toEqual([id]);
+});
