@@ -9,6 +9,7 @@ export default defineConfig({
     maxWorkers: 3,
     // Loading the library for each file anew costs more than most files do.
     isolate: false,
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     testTimeout: 180_000,
     hookTimeout: 60_000,
   },

@@ -3,8 +3,9 @@ import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { builtPackage } from '../scripts/build/built-package.mjs';
 import { ensureDependencies } from '../scripts/install/ensure-dependencies.mjs';
-import { measuredLibrary } from './library.mjs';
+import { libraryIn } from './library.mjs';
 import { machine } from './machine.mjs';
 import { meetsAim, setUp, table } from './report.mjs';
 import { defaultFiles, saveRun } from './results.mjs';
@@ -106,7 +107,7 @@ async function caseOptions({ case: cases, groups, 'without-peers': withoutPeers,
 
 async function runAll(benchmarks, { files, kept, ...options }) {
   const { seed, tiny } = options;
-  const library = await measuredLibrary({ tiny });
+  const library = libraryIn(join(await builtPackage(), 'dist'));
   const facts = machine();
   const common = await commonVersions(options.beside);
   const results = {};

@@ -15,7 +15,7 @@ export const size = {
   name: 'size',
   about: 'graft kv with 100,000 and 1,000,000 keys: snapshots, restart, listing, watchers; a slow link; a memory cap',
   async run({ library, tiny, progress }) {
-    const main = join(library.modules, 'cli/unbundled-main.js');
+    const main = join(library.folder, 'cli/main.js');
     const inCluster = async (measure) => {
       const cluster = new ProbedCluster({ main });
       return await measure(cluster, { tiny, progress }).finally(() => cluster.close());

@@ -161,9 +161,8 @@ async function bundle(entries, output) {
     platform: 'node',
     transform: { target: 'node26' },
     preserveEntrySignatures: 'strict',
-    resolve: { extensionAlias: { '.js': ['.ts'] } },
     external: (name) => name.startsWith('node:') || PACKAGES.some((each) => `${name}/`.startsWith(`${each}/`)),
-    plugins: [inlineCroner(), serveBundledPage(), relocateUrls(output.dir)],
+    plugins: [inlineCroner(), relocateUrls(output.dir)],
   });
   await build.write({
     chunkFileNames: ({ name }) => (name in CHUNKS ? '[name].js' : 'chunks/[name].js'),
@@ -204,21 +203,8 @@ function inlineCroner() {
   };
 }
 
-/** The page's bundle contains the modules that it shares with the command, so the server has no such files to read. */
-function serveBundledPage() {
-  const SHARED = /(?<=^const SHARED\b[^=]*= )\[[^\]]*\]/m;
-  return {
-    name: 'serve-bundled-page',
-    transform(code, id) {
-      if (id !== join(source, 'cli/dashboard/assets.ts')) return null;
-      if (!SHARED.test(code)) throw new Error(`${id} has no list SHARED: update serveBundledPage()`);
-      return code.replace(SHARED, '[]');
-    },
-  };
-}
-
 /**
- * Keeps `new URL('./file.js', import.meta.url)` pointing at the same file of dist/, in whichever chunk the code ends up.
+ * Keeps `new URL('./file.ts', import.meta.url)` pointing at that file's build in dist/, in whichever chunk the code ends up.
  * The worker thread, the guard and the page are found that way.
  */
 function relocateUrls(outputFolder) {
@@ -229,8 +215,8 @@ function relocateUrls(outputFolder) {
       code.replace(/(?<=new URL\(['"])\.[^'"]*(?=['"], import\.meta\.url\))/g, (path) => {
         const target = resolve(dirname(id), path);
         // Messages and comments quote such code too, with files that do not exist.
-        if (!existsSync(target.replace(/\.js$/, '.ts'))) return path;
-        return `${MARK}${withSlashes(relative(source, target))}${path.endsWith('/') ? '/' : ''}`;
+        if (!existsSync(target)) return path;
+        return `${MARK}${withSlashes(relative(source, target)).replace(/\.ts$/, '.js')}${path.endsWith('/') ? '/' : ''}`;
       }),
     renderChunk: (code, { fileName }) =>
       code.replace(new RegExp(`(?<=new URL\\(")${MARK}([^"]*)`, 'g'), (_, target) => {

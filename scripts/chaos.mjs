@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { compiledChaosDir } from './chaos/compile.mjs';
+import { cacheModules } from './harness/compile-cache.mjs';
 import { ensureDependencies } from './install/ensure-dependencies.mjs';
 import { ensureFaketime } from './install/ensure-faketime.mjs';
 import { ensureNatsServer, FOR_JETSTREAM_CLUSTERS } from './install/ensure-nats-server.mjs';
@@ -31,7 +31,8 @@ for (const signal of Object.keys(BROKEN_OFF)) {
 
 try {
   ensureDependencies();
-  const { main } = await import(join(compiledChaosDir(), 'test/verification/chaos/cli.js'));
+  cacheModules();
+  const { main } = await import('../test/verification/chaos/cli.ts');
   process.exitCode = await main(process.argv.slice(2), {
     defaultFolder: join(project, '.cache/chaos'),
     natsServer,

@@ -3,6 +3,7 @@
 // clients, with bundlers and Jest, and against a real server. It also installs from a git URL, and with each package
 // manager. Both the tarball and the git repository are made from the working tree, including uncommitted changes.
 // `npm run check:package -- types recipes` runs these parts alone. `--ci` tries only two of the ways to install.
+// `GRAFT_COMPILE_INSTALLS=1` builds the package in every install from git.
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

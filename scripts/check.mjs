@@ -1,4 +1,4 @@
-// `npm run check -- [BASE]`: types, lint, dead code, `npm test`, and the long and expensive tests of the folders that
+// `npm run check -- [BASE]`: types, lint, dead code, `npm test`, and the `.long` and `.full` tests of the folders that
 // differ from BASE. It needs neither Go nor Kubernetes, and also works in an empty clone.
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -113,7 +113,7 @@ async function check(args, report) {
 
   const outside = new Set(unmatched.map((path) => path.split('/', 2).join('/')));
   const left = [
-    `the long and expensive tests of ${files.length > 0 ? 'other' : 'all'} folders`,
+    `the .long and .full tests of ${files.length > 0 ? 'other' : 'all'} folders`,
     ...(outside.size > 0 ? [`those that cover changes outside the mirror: ${[...outside].join(', ')}`] : []),
     ...lacking.map((file) => `${file}, for lack of nats-server ${FOR_JETSTREAM_CLUSTERS}`),
     'tests whose tool is not installed, such as those of Kubernetes',

@@ -4,16 +4,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { compiledLibrary } from './build/compiled-library.mjs';
 import { ClusterView } from './demo/cluster-view.mjs';
 import { runConsole } from './demo/console.mjs';
-import { MemoryCluster } from './demo/memory-cluster.mjs';
-import { MemoryPool } from './demo/pool/memory-pool.mjs';
 import { ProcessPool } from './demo/pool/process-pool.mjs';
 import { tellPoolStory } from './demo/pool/story.mjs';
 import { ProcessCluster } from './demo/process-cluster.mjs';
 import { Screen } from './demo/screen.mjs';
 import { tellStory } from './demo/story.mjs';
+import { cacheModules } from './harness/compile-cache.mjs';
 import { ensureDependencies } from './install/ensure-dependencies.mjs';
 import { ensureNatsServer } from './install/ensure-nats-server.mjs';
 
@@ -39,6 +37,9 @@ async function main() {
   }
 
   ensureDependencies();
+  cacheModules();
+  const { MemoryCluster } = await import('./demo/memory-cluster.mjs');
+  const { MemoryPool } = await import('./demo/pool/memory-pool.mjs');
   const screen = new Screen(process.stdout);
   const [view, poolView] = [new ClusterView(), new ClusterView()];
   const directory = mkdtempSync(join(tmpdir(), 'graft-demo-'));
@@ -59,7 +60,7 @@ async function main() {
     return cluster;
   };
   try {
-    const setup = { library: compiledLibrary(), directory, ...(await findServer(options)) };
+    const setup = { directory, ...(await findServer(options)) };
     const [Cluster, Pool] = setup.server === undefined ? [MemoryCluster, MemoryPool] : [ProcessCluster, ProcessPool];
     const cluster = run(new Cluster({ ...setup, report: (report) => view.take(report) }));
     if (options.interactive) {

@@ -1,17 +1,16 @@
 // `npm run fuzz`: sends random and damaged bytes to everything that reads bytes; see docs/internals/verification.md.
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { compiledOnce } from './build/compiled-once.mjs';
+import { cacheModules } from './harness/compile-cache.mjs';
 import { NatsServer } from './harness/nats-server.mjs';
 import { ensureDependencies } from './install/ensure-dependencies.mjs';
 
 const project = dirname(dirname(fileURLToPath(import.meta.url)));
-const PARTS = ['src', 'scripts/harness', 'test/verification/fuzz', 'test/support'];
 
 try {
   ensureDependencies();
-  const home = compiledOnce('graft-election-fuzz', PARTS);
-  const { main } = await import(join(home, 'test/verification/fuzz/cli.js'));
+  cacheModules();
+  const { main } = await import('../test/verification/fuzz/cli.ts');
   process.exitCode = await main(process.argv.slice(2), {
     fixtures: join(project, 'test/fixtures/go-graft'),
     async startServer() {

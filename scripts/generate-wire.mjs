@@ -227,7 +227,7 @@ function enumListName(name) {
 function importsOf(code, file) {
   return IMPORTS.flatMap(([module, names]) => {
     const used = names.filter((name) => new RegExp(`\\b${name.replace('type ', '')}\\b`).test(code));
-    const path = relative(join('src', dirname(file)), module).replace(/\.ts$/, '.js');
+    const path = relative(join('src', dirname(file)), module);
     const clause = names[0].startsWith('type ')
       ? `type { ${used.join(', ').replaceAll('type ', '')} }`
       : `{ ${used.join(', ')} }`;

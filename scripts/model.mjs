@@ -1,7 +1,7 @@
 // `npm run model`: visits every state of small clusters of real electors; see docs/internals/verification.md.
 import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { cacheModules } from './harness/compile-cache.mjs';
 import { ensureDependencies } from './install/ensure-dependencies.mjs';
 
 const IN_LARGE_HEAP = 'GRAFT_MODEL_IN_LARGE_HEAP';
@@ -26,8 +26,9 @@ try {
     );
     process.exitCode = status ?? 1;
   } else {
-    const { compiledModelDir } = await import('./model/compile.mjs');
-    const { main } = await import(join(compiledModelDir(), 'test/verification/model/cli.js'));
+    cacheModules();
+    await import('../test/verification/model/open-names.ts');
+    const { main } = await import('../test/verification/model/cli.ts?opened');
     process.exitCode = await main(process.argv.slice(2));
   }
 } catch (error) {

@@ -1,4 +1,4 @@
-// `npm run pictures`: regenerates the documentation's pictures from real runs.
+// `npm run pictures`: regenerates the documentation's pictures from real runs. They are in docs/images, and are committed.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureDependencies } from './install/ensure-dependencies.mjs';
@@ -13,7 +13,8 @@ npm run pictures -- pool
 
 npm run pictures -- kv|kv-node|overload [FILE]
     Plots the JSON that the benchmark of that name wrote (default .cache/bench/latest.json).
-    kv plots the case "rates" of the benchmark kv, and kv-node its case "node".`;
+    kv plots the case "rates" of the benchmark kv, and kv-node its case "node".
+    Make each plot from the same run as its figures in docs/internals/benchmarks.md.`;
 
 const PLOTS = new Map([
   ['kv', { name: 'kv-etcd.svg', draw: (run) => comparisonPlot(run, FROM_GO) }],

@@ -1,17 +1,12 @@
 // `npm run simulate`: runs simulated clusters of whole nodes, each decided by one seed; see docs/internals/verification.md.
-import { join } from 'node:path';
+import { cacheModules } from './harness/compile-cache.mjs';
 import { ensureDependencies } from './install/ensure-dependencies.mjs';
 
 try {
   ensureDependencies();
-  const { compiledSimulation, withBug } = await import('./simulate/compile.mjs');
-  const home = compiledSimulation();
-  const { main } = await import(join(home, 'test/verification/simulation/command/cli.js'));
-  process.exitCode = await main(process.argv.slice(2), {
-    print: (text) => console.log(text),
-    home,
-    bugHomes: (bug) => withBug(home, bug),
-  });
+  cacheModules();
+  const { main } = await import('../test/verification/simulation/command/cli.ts');
+  process.exitCode = await main(process.argv.slice(2), console.log);
 } catch (error) {
   console.error(error);
   process.exitCode = 3;

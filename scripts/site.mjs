@@ -7,11 +7,18 @@ import { ensureDependencies } from './install/ensure-dependencies.mjs';
 
 const USAGE = `npm run docs -- [options]
 
-Builds the documentation and the API reference into .cache/site.
+Builds the Markdown pages, the files that they link to, examples/, deploy/, proto/ and the API reference into .cache/site.
+Any static web server can host that, under any path. The search does not work from a file: URL.
 
   --serve    then serves the site on 127.0.0.1, until Ctrl-C
   --check    then tries it in Chromium, and checks that a build with broken links fails
   --help
+
+Links and anchors are checked, except those to other sites:
+  - Write relative links, as for GitHub. List a new page in docs/README.md, which sets the sidebar's names and order.
+  - Outside docs/internals/, link only to files that are in the package, and do not cite the protocol's rules by number.
+  - In a doc comment, use {@link Node.start} for a name, and a path from the root, like docs/guide/pools.md, for a page.
+    A public comment can link only to names that are in the reference.
 
 Exit codes: 0 built; 1 a broken link, an undocumented export or a failed check; 2 wrong usage.`;
 

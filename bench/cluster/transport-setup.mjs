@@ -6,7 +6,7 @@ import { Cluster } from './cluster.mjs';
 
 /**
  * Starts a cluster over one transport, with the addresses and certificates that it needs. Resolves when it has a leader.
- * @param library the folder of the compiled library.
+ * @param library the package's dist/.
  */
 export async function electOver({ transport, voters, library, natsUrl, isDeaf = false }) {
   const isTls = transport === 'https';

@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { ensureDependencies } from '../install/ensure-dependencies.mjs';
-import { madeOnce } from './compiled-once.mjs';
+import { madeOnce } from './made-once.mjs';
 
 const project = join(import.meta.dirname, '../..');
 const cache = join(project, '.cache/packages');

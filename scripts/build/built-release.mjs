@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { withExtraCertificates } from '../harness/extra-certificates.mjs';
 import { installWithNpm, whyInstall } from '../install/ensure-dependencies.mjs';
-import { madeOnce } from './compiled-once.mjs';
+import { madeOnce } from './made-once.mjs';
 
 const project = join(import.meta.dirname, '../..');
 

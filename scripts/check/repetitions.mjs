@@ -16,10 +16,9 @@ export function uses(file, pattern) {
   for (const module of modules) {
     const code = readFileSync(module, 'utf8');
     if (pattern.test(code)) return true;
-    for (const [, specifier] of code.matchAll(/['"](\.\.?\/[^'"\n]*\.[cm]?[jt]s)['"]/g)) {
+    for (const [, specifier] of code.matchAll(/['"](\.\.?\/[^'"\n]*\.[cm]?[jt]s)['"?]/g)) {
       const path = resolve(dirname(module), specifier);
-      const found = [path.replace(/js$/, 'ts'), path].find(existsSync);
-      if (found !== undefined && !found.startsWith(library)) modules.add(found);
+      if (existsSync(path) && !path.startsWith(library)) modules.add(path);
     }
   }
   return false;
@@ -27,14 +26,13 @@ export function uses(file, pattern) {
 
 /**
  * The files that have run in `npm test`, and would do exactly the same with `--all`. A file does more if it reads
- * GRAFT_TESTS, through test/support/rounds.ts, or if `entryPointsDir()` gives it the bundled package this time.
+ * GRAFT_TESTS, through test/support/rounds.ts.
  * @param {NodeJS.ProcessEnv} env GRAFT_QUICK_REPORT is the path of vitest's JSON report of `npm test`. Without that
  *   file, nothing is known to have run.
  * @returns {string[]} paths from the project's root.
  */
-export function repetitions({ GRAFT_QUICK_REPORT: report, GRAFT_TEST_DIST: bundle }) {
+export function repetitions({ GRAFT_QUICK_REPORT: report }) {
   if (report === undefined || !existsSync(report)) return [];
-  const difference = bundle === undefined ? /GRAFT_TESTS/ : /GRAFT_TESTS|import \{[^}]*\bentryPointsDir\b/;
   const files = JSON.parse(readFileSync(report, 'utf8')).testResults.map(({ name }) => relative(project, name));
-  return files.filter((file) => !uses(file, difference));
+  return files.filter((file) => !uses(file, /GRAFT_TESTS/));
 }

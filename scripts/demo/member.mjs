@@ -2,11 +2,11 @@
 // Takes the commands `transfer` and `transfer <id>`. SIGTERM shuts it down gracefully, and the end of its stdin ends it at
 // once.
 import { createInterface } from 'node:readline';
+import { Node } from '../../src/index.ts';
+import { NatsRpcDriver } from '../../src/transport/nats/index.ts';
 import { reportOn } from './reports.mjs';
 
-const { id, voters, servers, log, library } = JSON.parse(process.argv[2]);
-const { Node } = await import(library.main);
-const { NatsRpcDriver } = await import(library.nats);
+const { id, voters, servers, log } = JSON.parse(process.argv[2]);
 
 const report = (facts) => process.stdout.write(`${JSON.stringify(facts)}\n`);
 

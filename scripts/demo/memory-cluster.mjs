@@ -1,4 +1,6 @@
 import { join } from 'node:path';
+import { Node } from '../../src/index.ts';
+import { MemoryNetwork, MockRpcDriver, NodeClock, systemClock } from '../../src/testing/index.ts';
 import { nowMs, reportOn } from './reports.mjs';
 
 const MEMBERS = ['a', 'b', 'c'];
@@ -17,19 +19,15 @@ export class MemoryCluster {
     repairNetwork: 'the network is repaired',
   };
 
-  #library;
   #directory;
   #report;
   #why;
-  #main;
-  #testing;
   #network;
   #nodes = new Map();
   #cutOff = new Set();
   #networkIsUp = true;
 
-  constructor({ library, directory, report, why }) {
-    this.#library = library;
+  constructor({ directory, report, why }) {
     this.#directory = directory;
     this.#report = report;
     this.#why = why;
@@ -48,9 +46,7 @@ export class MemoryCluster {
   }
 
   async open() {
-    this.#main = await import(this.#library.main);
-    this.#testing = await import(this.#library.testing);
-    this.#network = new this.#testing.MemoryNetwork({ delayMs: [0.2, 1] });
+    this.#network = new MemoryNetwork({ delayMs: [0.2, 1] });
   }
 
   start(id) {
@@ -129,9 +125,8 @@ export class MemoryCluster {
   }
 
   async #start(id) {
-    const { MockRpcDriver, NodeClock, systemClock } = this.#testing;
     const clock = new NodeClock(systemClock);
-    const node = await this.#main.Node.start({
+    const node = await Node.start({
       cluster: { name: 'demo', voters: MEMBERS },
       id,
       rpc: new MockRpcDriver(this.#network, { clock }),

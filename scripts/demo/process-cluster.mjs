@@ -23,15 +23,13 @@ export class ProcessCluster {
   #serverPath;
   #server;
   #version;
-  #library;
   #directory;
   #processes;
   #networkIsUp = false;
 
-  constructor({ library, directory, report, server }) {
+  constructor({ directory, report, server }) {
     this.#serverPath = server.path;
     this.#version = server.version;
-    this.#library = library;
     this.#directory = directory;
     this.#processes = new ReportingProcesses(report);
   }
@@ -59,7 +57,6 @@ export class ProcessCluster {
       voters: MEMBERS,
       servers: this.#server.url,
       log: join(this.#directory, `${id}.json`),
-      library: this.#library,
     });
   }
 

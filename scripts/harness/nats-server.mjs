@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { ensureNatsServer } from '../install/ensure-nats-server.mjs';
 import { Subprocess } from './subprocess.mjs';
 
 /** A server is up in 50 ms, but the machine may be busy. */
@@ -166,8 +167,6 @@ export class NatsServer {
 /** @returns {Promise<string>} */
 async function defaultProgram() {
   if (process.env.GRAFT_NATS_SERVER) return process.env.GRAFT_NATS_SERVER;
-  // Imported late, since a copy of the harness beside compiled code lacks this file. Its launcher sets the variable.
-  const { ensureNatsServer } = await import('../install/ensure-nats-server.mjs');
   return (await ensureNatsServer()).path;
 }
 

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { cacheModules } from './compile-cache.mjs';
 import { withoutExtraCertificates } from './extra-certificates.mjs';
 import { Subprocess } from './subprocess.mjs';
 
@@ -11,6 +12,7 @@ const project = join(import.meta.dirname, '../..');
  * @returns {Promise<number>} its exit code.
  */
 export async function runVitest(args, env) {
+  cacheModules();
   const vitest = new Subprocess(process.execPath, [join(project, 'node_modules/vitest/vitest.mjs'), 'run', ...args], {
     cwd: project,
     env: withoutExtraCertificates({ ...process.env, ...env }),

@@ -1,8 +1,7 @@
 // The one place where tests, benchmarks, package checks and the demo start a process that they interact with. A command
 // that only runs to its end needs no more than `execFile`.
 //
-// The harness runs in an empty clone, and is copied beside the compiled chaos, fuzzing and simulation code. So its
-// files import only each other and modules of Node.js.
+// The harness runs in an empty clone, so it imports no package.
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 

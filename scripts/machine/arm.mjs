@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { compiledLibrary } from '../build/compiled-library.mjs';
+import { builtPackage } from '../build/built-package.mjs';
 import { ensureSqlite } from '../ensure-sqlite.mjs';
 import { check } from '../package/check.mjs';
 import { bash, debianRoot, project } from './guest-image.mjs';
@@ -64,14 +64,15 @@ export async function checkArm(folder, tarball) {
 
   await check('arm: every stored log, vote file and backup reads as on x86-64', async () => {
     await bash(UNPACK_SAMPLES, variables);
-    const program = `"$PROJECT/scripts/machine/read-samples.mjs" '${compiledLibrary().folder}' "$FOLDER/samples"`;
+    const program = '"$PROJECT/scripts/machine/read-samples.mjs" "$FOLDER/samples"';
     const expected = await bash(`node ${program}`, variables);
     assert.ok(expected.match(/^exit code 0 /gm).length > 100, expected);
     assert.equal(await bash(`"$FOLDER/node" ${program}`, variables), expected);
   });
 
-  // The workers cannot run npm for themselves.
+  // The workers can run neither npm nor the bundler for themselves.
   await ensureSqlite();
+  await builtPackage();
   for (const [claim, tests] of Object.entries(TESTS)) {
     await check(`arm: ${claim}`, async () => {
       writeFileSync(join(home, 'started'), '');

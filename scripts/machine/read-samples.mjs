@@ -1,12 +1,11 @@
-// `node read-samples.mjs LIBRARY FOLDER` runs `graft log` on every log and vote file in a folder of unpacked samples, and
+// `node read-samples.mjs FOLDER` runs `graft log` on every log and vote file in a folder of unpacked samples, and
 // `graft snapshot verify` on every backup. It does so in one process, since each start takes seconds under emulation.
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { Output } from '../../src/cli/output/output.ts';
+import { runProgram } from '../../src/cli/program.ts';
 
-const [library, folder] = process.argv.slice(2);
-const { runProgram } = await import(join(library, 'cli/program.js'));
-const { Output } = await import(join(library, 'cli/output/output.js'));
-
+const [folder] = process.argv.slice(2);
 const files = readdirSync(folder, { recursive: true })
   .map((path) => join(folder, path))
   .sort();

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { chromium } from 'playwright-core';
-import { compiledLibrary } from '../build/compiled-library.mjs';
+import { builtPackage } from '../build/built-package.mjs';
 import { NatsServer } from '../harness/nats-server.mjs';
 import { Subprocess } from '../harness/subprocess.mjs';
 import { ensureChromium } from '../install/ensure-chromium.mjs';
@@ -17,7 +17,7 @@ const TERM_MS = 6_000;
 
 /** Resolves with a PNG. */
 export async function failoverScreenshot() {
-  const main = join(compiledLibrary().folder, 'cli/main.js');
+  const main = join(await builtPackage(), 'dist/cli/main.js');
   const cwd = mkdtempSync(join(tmpdir(), 'graft-picture-'));
   const cleanups = [() => rmSync(cwd, { recursive: true })];
   try {

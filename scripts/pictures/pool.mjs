@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { chromium } from 'playwright-core';
-import { compiledLibrary } from '../build/compiled-library.mjs';
+import { builtPackage } from '../build/built-package.mjs';
 import { NatsServer } from '../harness/nats-server.mjs';
 import { Subprocess } from '../harness/subprocess.mjs';
 import { ensureChromium } from '../install/ensure-chromium.mjs';
@@ -20,7 +20,7 @@ async function work({ signal }) {
 
 /** Resolves with a PNG. */
 export async function poolScreenshot() {
-  const { folder } = compiledLibrary();
+  const folder = join(await builtPackage(), 'dist');
   const { Pool } = await import(pathToFileURL(join(folder, 'pool/index.js')));
   const { NatsRpcDriver } = await import(pathToFileURL(join(folder, 'transport/nats/index.js')));
   const cwd = mkdtempSync(join(tmpdir(), 'graft-picture-'));

@@ -1,6 +1,6 @@
 // The start mode `initialClusterState: 'existing'`, which replicas (rule 40, founding) and pool voters (rule P9, first
 // start) share. Each core refuses to found a cluster without a founding mark. This file only explains the resulting wait.
-import type { NodeId } from './names.js';
+import type { NodeId } from './names.ts';
 
 /** What a member with an empty directory knows about the others. */
 export interface SearchResult {

@@ -1,4 +1,4 @@
-import type { GroupNumber } from './names.js';
+import type { GroupNumber } from './names.ts';
 
 // What a host tells the others about itself in its beats (docs/internals/groups.md, rule G33, condition).
 

@@ -1,4 +1,4 @@
-import type { Instant } from './instants.js';
+import type { Instant } from './instants.ts';
 
 /**
  * The duration of a lease, counted from when the acknowledged heartbeat was *sent* (rule 8, lease; diss. 6.4.1). Voters

@@ -1,5 +1,5 @@
-import { GraftError } from './errors.js';
-import { printable, redacted } from './printable.js';
+import { GraftError } from './errors.ts';
+import { printable, redacted } from './printable.ts';
 
 declare const nodeIdBrand: unique symbol;
 

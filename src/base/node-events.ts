@@ -1,7 +1,7 @@
-import type { GraftError } from './errors.js';
-import type { Term } from './messages.js';
-import type { NodeId } from './names.js';
-import type { ChangeReason, State } from './states.js';
+import type { GraftError } from './errors.ts';
+import type { Term } from './messages.ts';
+import type { NodeId } from './names.ts';
+import type { ChangeReason, State } from './states.ts';
 
 /** A change of a node's state. Changes to and from `LEADER` strictly alternate. */
 export interface StateChange {

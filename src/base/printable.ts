@@ -52,13 +52,23 @@ export function shortLine(text: string, maxLength = MAX_ERROR_LENGTH): string {
   return sanitizeRemoteText(redacted(text).replace(/\s+/g, ' '), maxLength);
 }
 
+/** The forms of a word that is no value. Mixed case, hyphens and digits in general would also admit passwords and ids. */
+const PLAIN_WORDS: readonly RegExp[] = [
+  /^([A-Z]?[a-z]{1,14}|[A-Z]{1,12}|\d{1,3})$/,
+  /^[A-Z]?[a-z]{1,6}n['’]t$/,
+  // S3, EC2, PostgreSQL, TypeError
+  /^([A-Z]{1,2}\d|[A-Z][a-z]{1,9}(SQL|DB|MQ|AI|Error))$/,
+  /^(SQLite|GitHub|GitLab|OAuth|JetStream|gRPC|I\/O|IPv[46])$/,
+  /^(e-mail|read-only|rate-limit(ed)?|non-(empty|existent|retryable|zero)|time-out)$/i,
+];
+
 /**
  * Cuts an error off before its first value. Statuses, records and metrics have many readers and are stored for long, and
  * errors quote command lines, connection strings and customers' data. So only plain words and status codes pass.
  */
 export function openingWords(error: string): string {
   const words = error.trim().split(/\s+/);
-  const isPlain = (word: string): boolean => /^([A-Z]?[a-z]{1,14}|[A-Z]{1,12}|\d{1,3})[,.:]?$/.test(word);
+  const isPlain = (word: string): boolean => PLAIN_WORDS.some((form) => form.test(word.replace(/[,.:]$/, '')));
   const introducesValue = (word = ''): boolean => /:$|pass|pwd|secret|token|key|credential|bearer|basic/i.test(word);
   const end = words.findIndex((word, index) => !isPlain(word) || introducesValue(words[index - 1]));
   return (end === -1 ? words : [...words.slice(0, end), '...']).join(' ');

@@ -1,4 +1,4 @@
-import { GraftError, type GraftErrorCode } from './errors.js';
+import { GraftError, type GraftErrorCode } from './errors.ts';
 
 // What to do about an error can depend on the product. A corrupt log of a single replica calls for a new directory, but on
 // a host that directory holds all groups, and the user of a command can change flags but no code. So the code that finds a

@@ -1,4 +1,4 @@
-import type { NodeId } from './names.js';
+import type { NodeId } from './names.ts';
 
 /** The role of a node in its term (diss. 3.4, 9.6). A `leader` may still wait for its first lease. */
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';

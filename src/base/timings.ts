@@ -1,6 +1,6 @@
-import { GraftError } from './errors.js';
-import { leaseDurationMs } from './lease.js';
-import { checkOptions, invalidOption, milliseconds, numberIn, type OptionGroup, type OptionTable } from './options.js';
+import { GraftError } from './errors.ts';
+import { leaseDurationMs } from './lease.ts';
+import { checkOptions, invalidOption, milliseconds, numberIn, type OptionGroup, type OptionTable } from './options.ts';
 
 /** The timings of an election, in milliseconds. */
 export interface Timings {

@@ -1,6 +1,6 @@
-import { EXIT, EXIT_HELP } from './exit.js';
-import { type Flags, type FlagValues, flagsHelp, type StrayArguments } from './flags/flags.js';
-import type { Terminal } from './output/terminal.js';
+import { EXIT, EXIT_HELP } from './exit.ts';
+import { type Flags, type FlagValues, flagsHelp, type StrayArguments } from './flags/flags.ts';
+import type { Terminal } from './output/terminal.ts';
 
 /** The arguments of {@link Command.run}. */
 export interface CommandCall {

@@ -1,7 +1,7 @@
-import { fullCauseText, GraftError, type GraftErrorCode } from '../base/errors.js';
-import { printable, printableStack, redacted } from '../base/printable.js';
-import { UsageError } from '../base/usage-error.js';
-import { pause } from '../runtime/timeouts.js';
+import { fullCauseText, GraftError, type GraftErrorCode } from '../base/errors.ts';
+import { printable, printableStack, redacted } from '../base/printable.ts';
+import { UsageError } from '../base/usage-error.ts';
+import { pause } from '../runtime/timeouts.ts';
 
 export { UsageError };
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env node
-import { pause } from '../runtime/timeouts.js';
-import { endProcess } from './exit.js';
-import { errorStream, Output } from './output/output.js';
-import { runProgram } from './program.js';
+import { pause } from '../runtime/timeouts.ts';
+import { endProcess } from './exit.ts';
+import { errorStream, Output } from './output/output.ts';
+import { runProgram } from './program.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** One Ctrl-C can arrive twice: the terminal signals the whole process group, and npm or pnpm forwards its own copy. */

@@ -1,12 +1,12 @@
-import { causeText, GraftError } from '../base/errors.js';
-import { describe } from '../base/names.js';
-import { VERSION } from '../version.js';
-import { allFlags, type Command, commandHelp } from './command.js';
-import { EXIT, endAtOnce, exitCodeOf, failureText, UsageError } from './exit.js';
-import { withFlagHint } from './flags/flag-hints.js';
-import { type FlagValues, findStrayArguments, parseFlags } from './flags/flags.js';
-import type { Output } from './output/output.js';
-import { Terminal } from './output/terminal.js';
+import { causeText, GraftError } from '../base/errors.ts';
+import { describe } from '../base/names.ts';
+import { VERSION } from '../version.ts';
+import { allFlags, type Command, commandHelp } from './command.ts';
+import { EXIT, endAtOnce, exitCodeOf, failureText, UsageError } from './exit.ts';
+import { withFlagHint } from './flags/flag-hints.ts';
+import { type FlagValues, findStrayArguments, parseFlags } from './flags/flags.ts';
+import type { Output } from './output/output.ts';
+import { Terminal } from './output/terminal.ts';
 
 interface ProgramOptions {
   /** The arguments after `graft`. */
@@ -22,53 +22,53 @@ type CommandLoader = () => Promise<Command>;
 
 /** Each command is imported on demand, so that it starts without loading the code of the others. */
 export const COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
-  ['run', async () => (await import('./run/command.js')).runCommand],
-  ['status', async () => (await import('./commands/status.js')).statusCommand],
-  ['watch', async () => (await import('./commands/watch.js')).watchCommand],
-  ['dashboard', async () => (await import('./dashboard/command.js')).dashboardCommand],
-  ['step-down', async () => (await import('./commands/step-down.js')).stepDownCommand],
-  ['drain', async () => (await import('./commands/drain.js')).drainCommand],
-  ['trigger', async () => (await import('./commands/schedules.js')).triggerCommand],
-  ['schedules', async () => (await import('./commands/schedules.js')).schedulesCommand],
-  ['tune', async () => (await import('./commands/tune.js')).tuneCommand],
-  ['log', async () => (await import('./commands/log.js')).logCommand],
-  ['init', async () => (await import('./commands/init.js')).initCommand],
-  ['kv', async () => (await import('./kv/command.js')).kvCommand],
-  ['members', async () => (await import('./commands/members.js')).membersCommand],
-  ['groups', async () => (await import('./commands/groups.js')).groupsCommand],
-  ['snapshot', async () => (await import('./commands/recovery.js')).snapshotCommand],
-  ['force-new-cluster', async () => (await import('./commands/recovery.js')).forceNewClusterCommand],
-  ['demo', async () => (await import('./demo/command.js')).demoCommand],
+  ['run', async () => (await import('./run/command.ts')).runCommand],
+  ['status', async () => (await import('./commands/status.ts')).statusCommand],
+  ['watch', async () => (await import('./commands/watch.ts')).watchCommand],
+  ['dashboard', async () => (await import('./dashboard/command.ts')).dashboardCommand],
+  ['step-down', async () => (await import('./commands/step-down.ts')).stepDownCommand],
+  ['drain', async () => (await import('./commands/drain.ts')).drainCommand],
+  ['trigger', async () => (await import('./commands/schedules.ts')).triggerCommand],
+  ['schedules', async () => (await import('./commands/schedules.ts')).schedulesCommand],
+  ['tune', async () => (await import('./commands/tune.ts')).tuneCommand],
+  ['log', async () => (await import('./commands/log.ts')).logCommand],
+  ['init', async () => (await import('./commands/init.ts')).initCommand],
+  ['kv', async () => (await import('./kv/command.ts')).kvCommand],
+  ['members', async () => (await import('./commands/members.ts')).membersCommand],
+  ['groups', async () => (await import('./commands/groups.ts')).groupsCommand],
+  ['snapshot', async () => (await import('./commands/recovery.ts')).snapshotCommand],
+  ['force-new-cluster', async () => (await import('./commands/recovery.ts')).forceNewClusterCommand],
+  ['demo', async () => (await import('./demo/command.ts')).demoCommand],
 ]);
 
 export const SNAPSHOT_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
-  ['snapshot save', async () => (await import('./commands/recovery.js')).saveSnapshotCommand],
-  ['snapshot verify', async () => (await import('./commands/recovery.js')).verifySnapshotCommand],
-  ['snapshot restore', async () => (await import('./commands/recovery.js')).restoreSnapshotCommand],
+  ['snapshot save', async () => (await import('./commands/recovery.ts')).saveSnapshotCommand],
+  ['snapshot verify', async () => (await import('./commands/recovery.ts')).verifySnapshotCommand],
+  ['snapshot restore', async () => (await import('./commands/recovery.ts')).restoreSnapshotCommand],
 ]);
 
 export const KV_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
-  ['kv get', async () => (await import('./kv/client-commands.js')).kvGetCommand],
-  ['kv put', async () => (await import('./kv/client-commands.js')).kvPutCommand],
-  ['kv del', async () => (await import('./kv/client-commands.js')).kvDeleteCommand],
-  ['kv list', async () => (await import('./kv/client-commands.js')).kvListCommand],
-  ['kv watch', async () => (await import('./kv/client-commands.js')).kvWatchCommand],
+  ['kv get', async () => (await import('./kv/client-commands.ts')).kvGetCommand],
+  ['kv put', async () => (await import('./kv/client-commands.ts')).kvPutCommand],
+  ['kv del', async () => (await import('./kv/client-commands.ts')).kvDeleteCommand],
+  ['kv list', async () => (await import('./kv/client-commands.ts')).kvListCommand],
+  ['kv watch', async () => (await import('./kv/client-commands.ts')).kvWatchCommand],
 ]);
 
 /** `graft voters`, and the `--pool` forms of the other commands. */
 export const POOL_COMMANDS: ReadonlyMap<string, CommandLoader> = new Map([
-  ['voters', async () => (await import('./voters/command.js')).votersCommand],
-  ['voters status', async () => (await import('./commands/status.js')).votersStatusCommand],
-  ['voters remove', async () => (await import('./voters/change-voters.js')).removeVoterCommand],
-  ['voters begin-anew', async () => (await import('./voters/change-voters.js')).beginAnewCommand],
-  ['run', async () => (await import('./run/pool-command.js')).poolRunCommand],
-  ['status', async () => (await import('./commands/status.js')).poolStatusCommand],
-  ['watch', async () => (await import('./commands/watch.js')).poolWatchCommand],
-  ['dashboard', async () => (await import('./dashboard/command.js')).poolDashboardCommand],
-  ['step-down', async () => (await import('./commands/step-down.js')).poolStepDownCommand],
-  ['trigger', async () => (await import('./commands/schedules.js')).poolTriggerCommand],
-  ['schedules', async () => (await import('./commands/schedules.js')).poolSchedulesCommand],
-  ['demo', async () => (await import('./demo/command.js')).poolDemoCommand],
+  ['voters', async () => (await import('./voters/command.ts')).votersCommand],
+  ['voters status', async () => (await import('./commands/status.ts')).votersStatusCommand],
+  ['voters remove', async () => (await import('./voters/change-voters.ts')).removeVoterCommand],
+  ['voters begin-anew', async () => (await import('./voters/change-voters.ts')).beginAnewCommand],
+  ['run', async () => (await import('./run/pool-command.ts')).poolRunCommand],
+  ['status', async () => (await import('./commands/status.ts')).poolStatusCommand],
+  ['watch', async () => (await import('./commands/watch.ts')).poolWatchCommand],
+  ['dashboard', async () => (await import('./dashboard/command.ts')).poolDashboardCommand],
+  ['step-down', async () => (await import('./commands/step-down.ts')).poolStepDownCommand],
+  ['trigger', async () => (await import('./commands/schedules.ts')).poolTriggerCommand],
+  ['schedules', async () => (await import('./commands/schedules.ts')).poolSchedulesCommand],
+  ['demo', async () => (await import('./demo/command.ts')).poolDemoCommand],
 ]);
 
 /** Finds the command that the arguments name, and its own arguments. */

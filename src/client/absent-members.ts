@@ -1,10 +1,10 @@
 // Findings about members that do not answer, and about the groups of hosts. They belong together because one dead host
 // makes every other host report unhealthy groups, and the operator needs the name of the dead one.
-import type { NodeId } from '../base/names.js';
-import { quorumSize } from '../base/quorum.js';
-import { GROUP_PROBLEMS, type GroupProblem } from '../base/states.js';
-import { degraded, type Finding, noAnswerText, outage } from '../base/verdict.js';
-import type { NodeReport } from '../transport/control/node-report.js';
+import type { NodeId } from '../base/names.ts';
+import { quorumSize } from '../base/quorum.ts';
+import { GROUP_PROBLEMS, type GroupProblem } from '../base/states.ts';
+import { degraded, type Finding, noAnswerText, outage } from '../base/verdict.ts';
+import type { NodeReport } from '../transport/control/node-report.ts';
 
 /** Names the voters that do not answer, and says how close the cluster is to losing its quorum. */
 export function absentVoters(

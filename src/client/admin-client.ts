@@ -1,15 +1,15 @@
-import { GraftError, type GraftErrorCode } from '../base/errors.js';
-import { type ClusterName, describe, type NodeId, parseNodeId } from '../base/names.js';
-import { checkValue, milliseconds } from '../base/options.js';
-import { sanitizeRemoteText } from '../base/printable.js';
-import { diagnose, type Remedy } from '../base/remedies.js';
-import { Attempt } from '../runtime/timeouts.js';
-import { type AdminMessage, adminOff, decodeAdminResponse, encodeAdminRequest } from '../transport/control/admin.js';
-import type { Inquirer } from '../transport/control/inquirer.js';
-import type { NodeReport } from '../transport/control/node-report.js';
-import type { ClusterStatus } from './cluster-status.js';
-import { withoutHeld } from './problems.js';
-import { StreamDownload, type StreamPeer } from './stream-download.js';
+import { GraftError, type GraftErrorCode } from '../base/errors.ts';
+import { type ClusterName, describe, type NodeId, parseNodeId } from '../base/names.ts';
+import { checkValue, milliseconds } from '../base/options.ts';
+import { sanitizeRemoteText } from '../base/printable.ts';
+import { diagnose, type Remedy } from '../base/remedies.ts';
+import { Attempt } from '../runtime/timeouts.ts';
+import { type AdminMessage, adminOff, decodeAdminResponse, encodeAdminRequest } from '../transport/control/admin.ts';
+import type { Inquirer } from '../transport/control/inquirer.ts';
+import type { NodeReport } from '../transport/control/node-report.ts';
+import type { ClusterStatus } from './cluster-status.ts';
+import { withoutHeld } from './problems.ts';
+import { StreamDownload, type StreamPeer } from './stream-download.ts';
 
 export interface AdminCall {
   readonly op: string;

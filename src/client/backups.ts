@@ -1,12 +1,12 @@
-import type { BackupProgress, SnapshotStream } from '../base/backups.js';
-import { GraftError } from '../base/errors.js';
-import { isCount, isRecord } from '../base/json.js';
-import { describe, type NodeId } from '../base/names.js';
-import { checkOptions, type OptionTable, ofType, oneOf } from '../base/options.js';
-import { ABORT_SIGNAL } from '../runtime/timeouts.js';
-import { warn } from '../runtime/warnings.js';
-import type { NodeReport } from '../transport/control/node-report.js';
-import type { AdminClient } from './admin-client.js';
+import type { BackupProgress, SnapshotStream } from '../base/backups.ts';
+import { GraftError } from '../base/errors.ts';
+import { isCount, isRecord } from '../base/json.ts';
+import { describe, type NodeId } from '../base/names.ts';
+import { checkOptions, type OptionTable, ofType, oneOf } from '../base/options.ts';
+import { ABORT_SIGNAL } from '../runtime/timeouts.ts';
+import { warn } from '../runtime/warnings.ts';
+import type { NodeReport } from '../transport/control/node-report.ts';
+import type { AdminClient } from './admin-client.ts';
 
 /** The options of `ClusterClient.snapshot`. */
 export interface SnapshotRequest {

@@ -1,10 +1,10 @@
-import { GraftError } from '../base/errors.js';
-import { parseNodeId } from '../base/names.js';
-import { checkOptions, type OptionGroup, ofType, oneOf, required } from '../base/options.js';
-import type { ReplicaMember } from '../base/states.js';
-import { ABORT_SIGNAL, type Waiting } from '../runtime/timeouts.js';
-import type { AdminClient, StatusSource } from './admin-client.js';
-import { noLeaderError } from './silent-leader.js';
+import { GraftError } from '../base/errors.ts';
+import { parseNodeId } from '../base/names.ts';
+import { checkOptions, type OptionGroup, ofType, oneOf, required } from '../base/options.ts';
+import type { ReplicaMember } from '../base/states.ts';
+import { ABORT_SIGNAL, type Waiting } from '../runtime/timeouts.ts';
+import type { AdminClient, StatusSource } from './admin-client.ts';
+import { noLeaderError } from './silent-leader.ts';
 
 /** The timeout of a change of members. */
 export interface ChangeLimit extends Waiting {

@@ -1,5 +1,5 @@
-import type { ScheduleStatus } from '../schedule/core/schedule.js';
-import type { NodeReport } from '../transport/control/node-report.js';
+import type { ScheduleStatus } from '../schedule/core/schedule.ts';
+import type { NodeReport } from '../transport/control/node-report.ts';
 
 /** Merges the nodes' schedules, sorted by name. The newest leader's report counts, since only it knows the runs. */
 export function clusterSchedules(nodes: readonly NodeReport[]): readonly ScheduleStatus[] {

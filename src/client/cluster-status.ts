@@ -1,8 +1,8 @@
-import type { ClusterName, NodeId } from '../base/names.js';
-import type { ReplicaMember, ReplicaRole } from '../base/states.js';
-import type { NodeReport } from '../transport/control/node-report.js';
-import { troublesOf, withoutHeld } from './problems.js';
-import { silentLeaderAmong } from './silent-leader.js';
+import type { ClusterName, NodeId } from '../base/names.ts';
+import type { ReplicaMember, ReplicaRole } from '../base/states.ts';
+import type { NodeReport } from '../transport/control/node-report.ts';
+import { troublesOf, withoutHeld } from './problems.ts';
+import { silentLeaderAmong } from './silent-leader.ts';
 
 /** The status of a cluster's nodes. Each responds at its own instant within one round of requests. */
 export interface ClusterStatus {
@@ -16,7 +16,7 @@ export interface ClusterStatus {
    * or it may have died within the last election timeout.
    */
   readonly silentLeader?: NodeId;
-  /** The highest reported term, except that of a held replica; 0 if no node responded. */
+  /** The term of `leader` or `silentLeader`. Without one, the highest of any node but a held replica, or else 0. */
   readonly term: number;
   /** As given to the client, or else as the nodes report. `undefined` if only their number is known. */
   readonly voters: readonly NodeId[] | undefined;
@@ -70,12 +70,15 @@ export class Round {
     const voters = this.#voterList(nodes);
     const members = bestInformed(nodes)?.replica?.members;
     const silentLeader = silentLeaderAmong(withoutHeld(nodes));
+    const leading = leaderAmong(nodes);
+    // A node that responds after a handover is in a term that this leader has never led.
+    const ofTerm = withoutHeld(nodes).filter(({ leader }) => silentLeader === undefined || leader === silentLeader);
     return {
       cluster: this.#cluster,
       atMs,
-      leader: leaderAmong(nodes)?.id,
+      leader: leading?.id,
       ...(silentLeader && { silentLeader }),
-      term: Math.max(0, ...withoutHeld(nodes).map(({ term }) => term)),
+      term: leading?.term ?? Math.max(0, ...ofTerm.map(({ term }) => term)),
       voters,
       ...(members && { members }),
       nodes,

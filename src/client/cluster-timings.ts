@@ -1,14 +1,14 @@
-import type { Timings } from '../base/timings.js';
-import { adviseTimings, ENOUGH_ROUND_TRIPS, type TimingsAdvice } from '../election/core/tuning/advise-timings.js';
+import type { Timings } from '../base/timings.ts';
+import { adviseTimings, ENOUGH_ROUND_TRIPS, type TimingsAdvice } from '../election/core/tuning/advise-timings.ts';
 import {
   type Measured,
   type MeasuredWithLosses,
   NOTHING_MEASURED,
   type Spread,
   worstOf,
-} from '../election/core/tuning/measured.js';
-import type { NodeReport } from '../transport/control/node-report.js';
-import type { ClusterStatus } from './cluster-status.js';
+} from '../election/core/tuning/measured.ts';
+import type { NodeReport } from '../transport/control/node-report.ts';
+import type { ClusterStatus } from './cluster-status.ts';
 
 /** The measurements of all nodes of a cluster, and the timings that follow from them. */
 export interface ClusterTimings extends TimingsAdvice {

@@ -1,8 +1,8 @@
-import type { GroupsStatus } from '../base/states.js';
-import { degraded, type Finding, type HealthVerdict, outage, verdictFrom } from '../base/verdict.js';
-import type { NodeReport } from '../transport/control/node-report.js';
-import type { ClusterStatus } from './cluster-status.js';
-import { findingsAmong, stallsIn } from './problems.js';
+import type { GroupsStatus } from '../base/states.ts';
+import { degraded, type Finding, type HealthVerdict, outage, verdictFrom } from '../base/verdict.ts';
+import type { NodeReport } from '../transport/control/node-report.ts';
+import type { ClusterStatus } from './cluster-status.ts';
+import { findingsAmong, stallsIn } from './problems.ts';
 
 /** The findings that accompany a join, a removal, a move, a restore or a shortage. They are no evidence that a group has lost its leader. */
 const KEEP_LEADERS: readonly string[] = ['notCounting', 'retiring', 'groupsCatchingUp', 'awaitingRestore', 'shortage'];

@@ -1,7 +1,7 @@
-import { describeMissingCluster } from '../base/cluster-search.js';
-import type { NodeId } from '../base/names.js';
-import { quorumSize } from '../base/quorum.js';
-import type { NodeReport } from '../transport/control/node-report.js';
+import { describeMissingCluster } from '../base/cluster-search.ts';
+import type { NodeId } from '../base/names.ts';
+import { quorumSize } from '../base/quorum.ts';
+import type { NodeReport } from '../transport/control/node-report.ts';
 
 const RUNBOOK = 'docs/operations/recovery.md';
 

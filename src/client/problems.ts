@@ -1,14 +1,14 @@
-import type { NodeId } from '../base/names.js';
-import { SHORTAGES } from '../base/states.js';
-import { degraded, type Finding, outage } from '../base/verdict.js';
-import { scheduleFinding } from '../schedule/core/schedule-finding.js';
-import type { NodeReport } from '../transport/control/node-report.js';
-import { tooOldText } from '../version.js';
-import { absentVoters, possibleHandovers, silentLearners, unhealthyGroups } from './absent-members.js';
-import { clusterSchedules } from './cluster-schedules.js';
-import { differingTimings } from './differing-timings.js';
-import { lostMajority } from './lost-majority.js';
-import { silentLeaderAmong, silentLeaderFinding } from './silent-leader.js';
+import type { NodeId } from '../base/names.ts';
+import { SHORTAGES } from '../base/states.ts';
+import { degraded, type Finding, outage } from '../base/verdict.ts';
+import { scheduleFinding } from '../schedule/core/schedule-finding.ts';
+import type { NodeReport } from '../transport/control/node-report.ts';
+import { tooOldText } from '../version.ts';
+import { absentVoters, possibleHandovers, silentLearners, unhealthyGroups } from './absent-members.ts';
+import { clusterSchedules } from './cluster-schedules.ts';
+import { differingTimings } from './differing-timings.ts';
+import { lostMajority } from './lost-majority.ts';
+import { silentLeaderAmong, silentLeaderFinding } from './silent-leader.ts';
 
 /** The `troubles` of a status. They leave out `silentLeader`, and the voters in `missing` unless those are hosts. */
 export function troublesOf(all: readonly NodeReport[], voters: readonly NodeId[] | undefined): readonly string[] {
@@ -79,8 +79,7 @@ function tooOld(nodes: readonly NodeReport[]): readonly Finding[] {
 function severalClusters(nodes: readonly NodeReport[]): readonly Finding[] {
   const clusters = new Map<number, NodeId[]>();
   for (const { id, replica } of nodes.filter(hasEntries)) {
-    const clusterId = replica?.clusterId ?? 0;
-    clusters.set(clusterId, [...(clusters.get(clusterId) ?? []), id]);
+    clusters.getOrInsert(replica?.clusterId ?? 0, []).push(id);
   }
   if (clusters.size < 2) return [];
   const lists = [...clusters.values()].map(listed).join('; ');

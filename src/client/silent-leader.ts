@@ -1,11 +1,11 @@
 // A leader may lead without answering the client: a node of nats-io/graft never answers, and any other may be too slow
 // or out of the client's reach. Its followers still name it.
-import { GraftError } from '../base/errors.js';
-import type { NodeId } from '../base/names.js';
-import { quorumSize } from '../base/quorum.js';
-import { DEFAULT_TIMINGS } from '../base/timings.js';
-import { degraded, type Finding } from '../base/verdict.js';
-import type { NodeReport } from '../transport/control/node-report.js';
+import { GraftError } from '../base/errors.ts';
+import type { NodeId } from '../base/names.ts';
+import { quorumSize } from '../base/quorum.ts';
+import { DEFAULT_TIMINGS } from '../base/timings.ts';
+import { degraded, type Finding } from '../base/verdict.ts';
+import type { NodeReport } from '../transport/control/node-report.ts';
 
 /** Returns the node that the others follow, if it has not responded and may still have a quorum. */
 export function silentLeaderAmong(nodes: readonly NodeReport[]): NodeId | undefined {

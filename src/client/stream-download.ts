@@ -1,6 +1,6 @@
-import { onAbort, pause } from '../runtime/timeouts.js';
-import type { AdminMessage } from '../transport/control/admin.js';
-import { STREAM_WINDOW_PARTS } from '../transport/control/reply-stream.js';
+import { onAbort, pause } from '../runtime/timeouts.ts';
+import type { AdminMessage } from '../transport/control/admin.ts';
+import { STREAM_WINDOW_PARTS } from '../transport/control/reply-stream.ts';
 
 /** The connection to the replica that serves a stream. */
 export interface StreamPeer {

@@ -1,8 +1,8 @@
-import type { GraftError } from '../base/errors.js';
-import type { Message } from '../base/messages.js';
-import type { ClusterName, NodeId } from '../base/names.js';
-import type { SharedParts } from '../runtime/runtime.js';
-import type { ScheduleStatus } from '../schedule/core/schedule.js';
+import type { GraftError } from '../base/errors.ts';
+import type { Message } from '../base/messages.ts';
+import type { ClusterName, NodeId } from '../base/names.ts';
+import type { SharedParts } from '../runtime/runtime.ts';
+import type { ScheduleStatus } from '../schedule/core/schedule.ts';
 
 /** What operators may query and command over the driver's transport. */
 export interface NodeControls {

@@ -1,14 +1,14 @@
-import { GraftError } from '../base/errors.js';
-import type { NodeId } from '../base/names.js';
-import type { Clock } from '../runtime/clock.js';
-import type { Waiting } from '../runtime/timeouts.js';
-import type { HostDisk } from './capacity/host-disk.js';
-import type { HostLimits } from './capacity/host-limits.js';
-import type { Catalogue } from './catalogue/catalogue.js';
-import type { LiveFacts } from './catalogue/live-facts.js';
-import type { Reconciler } from './catalogue/reconciler.js';
-import type { LocalGroups } from './local/local-groups.js';
-import type { HostSettings } from './options.js';
+import { GraftError } from '../base/errors.ts';
+import type { NodeId } from '../base/names.ts';
+import type { Clock } from '../runtime/clock.ts';
+import type { Waiting } from '../runtime/timeouts.ts';
+import type { HostDisk } from './capacity/host-disk.ts';
+import type { HostLimits } from './capacity/host-limits.ts';
+import type { Catalogue } from './catalogue/catalogue.ts';
+import type { LiveFacts } from './catalogue/live-facts.ts';
+import type { Reconciler } from './catalogue/reconciler.ts';
+import type { LocalGroups } from './local/local-groups.ts';
+import type { HostSettings } from './options.ts';
 
 /** The parts of a host that its calls work on. A call checks the facts, proposes a command, and waits for a condition. */
 export interface HostParts<Group> {

@@ -1,53 +1,53 @@
-import { GraftError, type GraftErrorCode } from '../base/errors.js';
-import { describe, type GroupNumber, type NodeId } from '../base/names.js';
-import type { GroupsStatus } from '../base/states.js';
-import { grantDurationMs } from '../election/core/grants.js';
-import { shortageStatus } from '../replica/capacity/backpressure.js';
-import { type ReplicaEnvironment, standaloneEnvironment } from '../replica/environment.js';
-import { drawStorageId } from '../replica/log/replica-log.js';
-import type { ReplicaControl } from '../replica/replica-control.js';
-import { type Clock, withoutDelayWatch } from '../runtime/clock.js';
-import { drawIncarnation } from '../runtime/process-identity.js';
-import { Runtime } from '../runtime/runtime.js';
-import { within } from '../runtime/timeouts.js';
-import { GroupBackups } from './backup/group-backups.js';
-import { GroupRestores } from './backup/group-restores.js';
-import { CallRouter } from './calls/call-router.js';
-import { CallServer } from './calls/call-server.js';
-import { HostDisk } from './capacity/host-disk.js';
-import { HostLimits } from './capacity/host-limits.js';
-import type { HostTask } from './capacity/rationed-queue.js';
-import { RANK, type Ration, RationedQueue } from './capacity/rationed-queue.js';
-import { Catalogue, type CatalogueListener } from './catalogue/catalogue.js';
-import { CatalogueMachine } from './catalogue/catalogue-machine.js';
-import { HostVersions } from './catalogue/host-versions.js';
-import { LiveFacts } from './catalogue/live-facts.js';
-import { PlacementCensus } from './catalogue/placement-census.js';
-import { type CopyEffect, type Performer, Reconciler } from './catalogue/reconciler.js';
-import { StrangerWatch } from './catalogue/stranger-watch.js';
-import { mayTakeLeadership } from './core/condition.js';
-import type { HostRequest } from './core/host-io.js';
-import { Readiness } from './core/readiness.js';
-import { settlingMs } from './host-parts.js';
-import type { LaneName } from './links/bundles.js';
-import { HostLinks, type LinkListener } from './links/host-links.js';
-import type { HostRequests } from './links/host-requests.js';
-import type { GroupRun } from './local/group-run.js';
-import { LocalGroups } from './local/local-groups.js';
-import { GroupAdmin } from './operations/group-admin.js';
-import { GroupCalls } from './operations/group-calls.js';
-import { HostMembers } from './operations/host-members.js';
-import { HostMonitor } from './operations/host-monitor.js';
-import { summarizeGroups } from './operations/host-status.js';
-import { RemovalConfirmations } from './operations/removal-confirmations.js';
+import { GraftError, type GraftErrorCode } from '../base/errors.ts';
+import { describe, type GroupNumber, type NodeId } from '../base/names.ts';
+import type { GroupsStatus } from '../base/states.ts';
+import { grantDurationMs } from '../election/core/grants.ts';
+import { shortageStatus } from '../replica/capacity/backpressure.ts';
+import { type ReplicaEnvironment, standaloneEnvironment } from '../replica/environment.ts';
+import { drawStorageId } from '../replica/log/replica-log.ts';
+import type { ReplicaControl } from '../replica/replica-control.ts';
+import { type Clock, withoutDelayWatch } from '../runtime/clock.ts';
+import { drawIncarnation } from '../runtime/process-identity.ts';
+import { Runtime } from '../runtime/runtime.ts';
+import { within } from '../runtime/timeouts.ts';
+import { GroupBackups } from './backup/group-backups.ts';
+import { GroupRestores } from './backup/group-restores.ts';
+import { CallRouter } from './calls/call-router.ts';
+import { CallServer } from './calls/call-server.ts';
+import { HostDisk } from './capacity/host-disk.ts';
+import { HostLimits } from './capacity/host-limits.ts';
+import type { HostTask } from './capacity/rationed-queue.ts';
+import { RANK, type Ration, RationedQueue } from './capacity/rationed-queue.ts';
+import { Catalogue, type CatalogueListener } from './catalogue/catalogue.ts';
+import { CatalogueMachine } from './catalogue/catalogue-machine.ts';
+import { HostVersions } from './catalogue/host-versions.ts';
+import { LiveFacts } from './catalogue/live-facts.ts';
+import { PlacementCensus } from './catalogue/placement-census.ts';
+import { type CopyEffect, type Performer, Reconciler } from './catalogue/reconciler.ts';
+import { StrangerWatch } from './catalogue/stranger-watch.ts';
+import { mayTakeLeadership } from './core/condition.ts';
+import type { HostRequest } from './core/host-io.ts';
+import { Readiness } from './core/readiness.ts';
+import { settlingMs } from './host-parts.ts';
+import type { LaneName } from './links/bundles.ts';
+import { HostLinks, type LinkListener } from './links/host-links.ts';
+import type { HostRequests } from './links/host-requests.ts';
+import type { GroupRun } from './local/group-run.ts';
+import { LocalGroups } from './local/local-groups.ts';
+import { GroupAdmin } from './operations/group-admin.ts';
+import { GroupCalls } from './operations/group-calls.ts';
+import { HostMembers } from './operations/host-members.ts';
+import { HostMonitor } from './operations/host-monitor.ts';
+import { summarizeGroups } from './operations/host-status.ts';
+import { RemovalConfirmations } from './operations/removal-confirmations.ts';
 import {
   type GroupOptions,
   type HostOptions,
   type HostSettings,
   parseHostOptions,
   type ServeOptions,
-} from './options.js';
-import type { SharedLog } from './storage/host-storage.js';
+} from './options.ts';
+import type { SharedLog } from './storage/host-storage.ts';
 
 /** Hosts that all close have nobody to pass their groups on to, and Docker kills them after 10 s. */
 const MAX_PASS_ON_MS = 2_000;

@@ -1,5 +1,5 @@
-import { GraftError } from '../base/errors.js';
-import { MAX_NAME_LENGTH, type NodeId, parseClusterName, parseNodeId, parseVoters } from '../base/names.js';
+import { GraftError } from '../base/errors.ts';
+import { MAX_NAME_LENGTH, type NodeId, parseClusterName, parseNodeId, parseVoters } from '../base/names.ts';
 import {
   checkOptions,
   integerIn,
@@ -10,24 +10,24 @@ import {
   ofType,
   oneOf,
   withMethods,
-} from '../base/options.js';
-import { TIMINGS_GROUP } from '../base/timings.js';
+} from '../base/options.ts';
+import { TIMINGS_GROUP } from '../base/timings.ts';
 import {
   foundingOf,
   parseReplicaOptions,
   REPLICA_CLUSTER,
   REPLICATION_OPTIONS,
   type ReplicationOptions,
-} from '../replica/options.js';
-import type { LogStorage } from '../replica/storage/log-storage.js';
-import { bindContext } from '../runtime/async-context.js';
-import type { Waiting, WaitingGroups } from '../runtime/timeouts.js';
-import type { CatalogueSettings } from './catalogue/catalogue.js';
-import type { CatalogueMachine } from './catalogue/catalogue-machine.js';
-import { MAX_LISTED_GROUPS } from './core/catalogue-records.js';
-import { DEFAULT_REPAIR_AFTER_MS } from './core/placement-stalls.js';
-import { DirectoryHostStorage } from './storage/directory-host-storage.js';
-import type { HostStorage } from './storage/host-storage.js';
+} from '../replica/options.ts';
+import type { LogStorage } from '../replica/storage/log-storage.ts';
+import { bindContext } from '../runtime/async-context.ts';
+import type { Waiting, WaitingGroups } from '../runtime/timeouts.ts';
+import type { CatalogueSettings } from './catalogue/catalogue.ts';
+import type { CatalogueMachine } from './catalogue/catalogue-machine.ts';
+import { MAX_LISTED_GROUPS } from './core/catalogue-records.ts';
+import { DEFAULT_REPAIR_AFTER_MS } from './core/placement-stalls.ts';
+import { DirectoryHostStorage } from './storage/directory-host-storage.ts';
+import type { HostStorage } from './storage/host-storage.ts';
 
 /** What a host gives to its `start` function. Pass all of it on to `Replica.start` or `ReplicatedMap.start`. */
 export interface GroupOptions extends ReplicationOptions {}

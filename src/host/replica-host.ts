@@ -1,22 +1,22 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import type { SnapshotStream } from '../base/backups.js';
-import type { NodeId } from '../base/names.js';
-import type { NodeEvents } from '../base/node-events.js';
-import { notConstructible } from '../base/options.js';
-import type { GroupsStatus } from '../base/states.js';
-import type { ElectionNode } from '../election/node/election-node.js';
-import { defaultMaxBytes } from '../map/map-size.js';
-import { ReplicatedMap } from '../map/replicated-map.js';
-import { SNAPSHOT_OPTIONS, type SnapshotOptions } from '../replica/backup/backups.js';
-import type { ReplicaMembers } from '../replica/requests/members.js';
-import { bindContext } from '../runtime/async-context.js';
-import type { Listener } from '../runtime/events.js';
-import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
-import type { HostBackup, HostRestore } from './backup/backup-directory.js';
-import type { GroupLocation } from './calls/call-router.js';
-import { assertOpen } from './host-parts.js';
-import { HostShell, type StartGroup } from './host-shell.js';
+import type { SnapshotStream } from '../base/backups.ts';
+import type { NodeId } from '../base/names.ts';
+import type { NodeEvents } from '../base/node-events.ts';
+import { notConstructible } from '../base/options.ts';
+import type { GroupsStatus } from '../base/states.ts';
+import type { ElectionNode } from '../election/node/election-node.ts';
+import { defaultMaxBytes } from '../map/map-size.ts';
+import { ReplicatedMap } from '../map/replicated-map.ts';
+import { SNAPSHOT_OPTIONS, type SnapshotOptions } from '../replica/backup/backups.ts';
+import type { ReplicaMembers } from '../replica/requests/members.ts';
+import { bindContext } from '../runtime/async-context.ts';
+import type { Listener } from '../runtime/events.ts';
+import { checkWaiting, type Waiting } from '../runtime/timeouts.ts';
+import type { HostBackup, HostRestore } from './backup/backup-directory.ts';
+import type { GroupLocation } from './calls/call-router.ts';
+import { assertOpen } from './host-parts.ts';
+import { HostShell, type StartGroup } from './host-shell.ts';
 import {
   BACKUP_OPTIONS,
   type BackupOptions,
@@ -33,7 +33,7 @@ import {
   type RestoreAllOptions,
   type RestoreGroupOptions,
   type ServeOptions,
-} from './options.js';
+} from './options.ts';
 
 /** The history of changes in each default map. That of a stand-alone map would be too much for thousands. */
 const MAP_HISTORY_BYTES = 65_536;

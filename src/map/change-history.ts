@@ -1,11 +1,11 @@
 // The recent changes of a map, from which all readers of a replica read (docs/internals/replication.md, rule 50, change
 // history).
 
-import { GraftError } from '../base/errors.js';
-import { MIN_RANDOM_INDEX } from '../replica/machine/first-index.js';
-import type { MapChange, MapChanges, VersionedChange } from './calls/map-calls.js';
+import { GraftError } from '../base/errors.ts';
+import { MIN_RANDOM_INDEX } from '../replica/machine/first-index.ts';
+import type { MapChange, MapChanges, VersionedChange } from './calls/map-calls.ts';
 
-export type { MapChange, MapChanges, VersionedChange } from './calls/map-calls.js';
+export type { MapChange, MapChanges, VersionedChange } from './calls/map-calls.ts';
 
 /** The record of a key that was set is its entry in the state, so recording it allocates nothing. */
 export interface ChangeRecord<Value> extends VersionedChange<Value> {

@@ -1,14 +1,14 @@
 // The two ways in which `ReplicatedMap` reads its history of changes: `watch()` and `changes()`.
 
-import { GraftError } from '../base/errors.js';
-import { AsyncQueue } from '../runtime/async-queue.js';
-import { untilAborted } from '../runtime/timeouts.js';
-import type { MapWatcher } from './calls/map-calls.js';
-import type { ChangeCursor, MapChange, MapChanges } from './change-history.js';
-import type { WatchOptions } from './map-options.js';
-import type { MapStore } from './map-store.js';
+import { GraftError } from '../base/errors.ts';
+import { AsyncQueue } from '../runtime/async-queue.ts';
+import { untilAborted } from '../runtime/timeouts.ts';
+import type { MapWatcher } from './calls/map-calls.ts';
+import type { ChangeCursor, MapChange, MapChanges } from './change-history.ts';
+import type { WatchOptions } from './map-options.ts';
+import type { MapStore } from './map-store.ts';
 
-export type { MapWatcher } from './calls/map-calls.js';
+export type { MapWatcher } from './calls/map-calls.ts';
 
 /** A consumer that never waits for I/O would otherwise read the whole history in one turn of the event loop. */
 const CHANGES_PER_TURN = 2_000;

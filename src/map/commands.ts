@@ -1,8 +1,8 @@
 // The commands of a map, as they are stored in the log, and their results (docs/internals/formats.md).
 
-import type { KeyVersion, MapWrite } from './calls/map-calls.js';
+import type { KeyVersion, MapWrite } from './calls/map-calls.ts';
 
-export { type KeyVersion, MAP_LIMITS, type MapWrite } from './calls/map-calls.js';
+export { type KeyVersion, MAP_LIMITS, type MapWrite } from './calls/map-calls.ts';
 
 /** The machine version from which transactions, expiry and `limit` are applied. */
 export const TRANSACTIONS_VERSION = 2;

@@ -1,7 +1,7 @@
-import type { Replica } from '../replica/replica.js';
-import { type Clock, calendarMs } from '../runtime/clock.js';
-import type { MapCommand, MapOutcome } from './commands.js';
-import type { MapMachine } from './map-machine.js';
+import type { Replica } from '../replica/replica.ts';
+import { type Clock, calendarMs } from '../runtime/clock.ts';
+import type { MapCommand, MapOutcome } from './commands.ts';
+import type { MapMachine } from './map-machine.ts';
 
 interface DateProbeDeps<Value> {
   readonly clock: Clock;

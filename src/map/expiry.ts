@@ -1,6 +1,6 @@
 // The time by which keys expire, and the leader's timer that removes them (docs/internals/replication.md, rule 49, expiry).
-import { type Clock, calendarMs, type Timer } from '../runtime/clock.js';
-import type { MapCommand, Stall } from './commands.js';
+import { type Clock, calendarMs, type Timer } from '../runtime/clock.ts';
+import type { MapCommand, Stall } from './commands.ts';
 
 const TICK_MS = 1_000;
 

@@ -3,9 +3,9 @@
 //   commands --> MapMachine --> MapState (two SortedTrees) --> MapView --> listings, snapshots
 //                    +--------> ChangeHistory --> ChangeCursor --> readers of changes
 //                    +--------> Receipts
-import { ENTER_VERSION, MAP_VERSION, SKIP_TIME } from '../replica/machine/first-index.js';
-import type { Entry, StateMachine } from '../replica/state-machine.js';
-import { ChangeHistory, removalOf } from './change-history.js';
+import { ENTER_VERSION, MAP_VERSION, SKIP_TIME } from '../replica/machine/first-index.ts';
+import type { Entry, StateMachine } from '../replica/state-machine.ts';
+import { ChangeHistory, removalOf } from './change-history.ts';
 import {
   type KeyCommand,
   type KeyVersion,
@@ -17,10 +17,10 @@ import {
   type TransactionCommand,
   WRITE_IDS_VERSION,
   type WriteCommand,
-} from './commands.js';
-import { ExpiryClock } from './expiry.js';
-import { DEADLINE_BYTES, freezeAndMeasure } from './map-size.js';
-import { chunksOf, SnapshotLoader } from './map-snapshot.js';
+} from './commands.ts';
+import { ExpiryClock } from './expiry.ts';
+import { DEADLINE_BYTES, freezeAndMeasure } from './map-size.ts';
+import { chunksOf, SnapshotLoader } from './map-snapshot.ts';
 import {
   type EntryFields,
   type MapEntry,
@@ -30,8 +30,8 @@ import {
   type RetentionMeter,
   type StoredEntry,
   storedEntry,
-} from './map-state.js';
-import { Receipts } from './receipts.js';
+} from './map-state.ts';
+import { Receipts } from './receipts.ts';
 
 export const DEFAULT_HISTORY_BYTES = 32 * 1_048_576;
 /** How many keys one command removes when they are due. Replicas must agree on it. */

@@ -1,7 +1,7 @@
-import { integerIn, type OptionTable } from '../base/options.js';
-import { checkStartOptions, type ReplicationOptions } from '../replica/options.js';
-import { DEFAULT_HISTORY_BYTES } from './map-machine.js';
-import { defaultMaxBytes } from './map-size.js';
+import { integerIn, type OptionTable } from '../base/options.ts';
+import { checkStartOptions, type ReplicationOptions } from '../replica/options.ts';
+import { DEFAULT_HISTORY_BYTES } from './map-machine.ts';
+import { defaultMaxBytes } from './map-size.ts';
 
 export type {
   ListOptions,
@@ -10,7 +10,7 @@ export type {
   SetOptions,
   TransactionResult,
   WatchOptions,
-} from './calls/map-calls.js';
+} from './calls/map-calls.ts';
 
 /** The options of `ReplicatedMap.start`. */
 export interface MapOptions extends ReplicationOptions {

@@ -1,6 +1,6 @@
 // The size of a map, and its limit (docs/internals/replication.md, rule 48, map size).
-import { GraftError } from '../base/errors.js';
-import { type MemoryLimits, processLimits } from '../replica/limits/memory-limits.js';
+import { GraftError } from '../base/errors.ts';
+import { type MemoryLimits, processLimits } from '../replica/limits/memory-limits.ts';
 
 /** How large a map is. Sizes are estimates of heap memory, and equal on all replicas. */
 export interface MapUsage {

@@ -1,11 +1,11 @@
 // The chunks of a map's snapshot (docs/internals/formats.md). Each is a JSON array of rows. Stored rows may have only
 // their first three fields. The objects before them are written only from machine versions 2 and 4.
-import { stringifyData } from '../replica/machine/json-codec.js';
-import { withOwnBuffers } from '../replica/machine/machine-snapshots.js';
-import { type ChangeRecord, removalOf } from './change-history.js';
-import type { ExpiryClockState } from './expiry.js';
-import { MapState, type MapView, type StoredEntry, storedEntry } from './map-state.js';
-import { type Receipt, Receipts, type StoredReceipts, weightOf } from './receipts.js';
+import { stringifyData } from '../replica/machine/json-codec.ts';
+import { withOwnBuffers } from '../replica/machine/machine-snapshots.ts';
+import { type ChangeRecord, removalOf } from './change-history.ts';
+import type { ExpiryClockState } from './expiry.ts';
+import { MapState, type MapView, type StoredEntry, storedEntry } from './map-state.ts';
+import { type Receipt, Receipts, type StoredReceipts, weightOf } from './receipts.ts';
 
 /** Stored rows may lack `created`, and are then in the order of their creation. */
 type Row<Value> = readonly [key: string, value: Value, version: number, created?: number, deadline?: number];

@@ -1,10 +1,10 @@
-import { hashNumber } from '../replica/machine/checksums.js';
-import type { MapEntry, MapPage } from './calls/map-calls.js';
-import { DEADLINE_BYTES, ENTRY_BYTES, freezeAndMeasure } from './map-size.js';
-import { SharedNames } from './shared-names.js';
-import { SortedTree, type TreeView } from './sorted-tree.js';
+import { hashNumber } from '../replica/machine/checksums.ts';
+import type { MapEntry, MapPage } from './calls/map-calls.ts';
+import { DEADLINE_BYTES, ENTRY_BYTES, freezeAndMeasure } from './map-size.ts';
+import { SharedNames } from './shared-names.ts';
+import { SortedTree, type TreeView } from './sorted-tree.ts';
 
-export type { MapEntry, MapPage } from './calls/map-calls.js';
+export type { MapEntry, MapPage } from './calls/map-calls.ts';
 
 export interface PageRequest {
   readonly prefixes: readonly string[];

@@ -1,11 +1,11 @@
-import { GraftError } from '../base/errors.js';
-import type { Backpressure } from '../replica/capacity/backpressure.js';
-import { jsonCodec, stringifyData } from '../replica/machine/json-codec.js';
-import { Replica } from '../replica/replica.js';
-import { type Clock, calendarMs } from '../runtime/clock.js';
-import { Runtime } from '../runtime/runtime.js';
-import { nextTurn, timePassed, untilAborted, type Waiting } from '../runtime/timeouts.js';
-import type { ChangeCursor, CursorOptions } from './change-history.js';
+import { GraftError } from '../base/errors.ts';
+import type { Backpressure } from '../replica/capacity/backpressure.ts';
+import { jsonCodec, stringifyData } from '../replica/machine/json-codec.ts';
+import { Replica } from '../replica/replica.ts';
+import { type Clock, calendarMs } from '../runtime/clock.ts';
+import { Runtime } from '../runtime/runtime.ts';
+import { nextTurn, timePassed, untilAborted, type Waiting } from '../runtime/timeouts.ts';
+import type { ChangeCursor, CursorOptions } from './change-history.ts';
 import {
   type KeyCommand,
   type MapCommand,
@@ -14,14 +14,14 @@ import {
   type MapWrite,
   TRANSACTIONS_VERSION,
   type WriteCommand,
-} from './commands.js';
-import { DateProbe } from './date-probe.js';
-import { ExpiryTimer } from './expiry.js';
-import { MapMachine } from './map-machine.js';
-import { type MapOptions, parseMapOptions } from './map-options.js';
-import { DEADLINE_BYTES, defaultMaxBytes, type MapUsage, mapFull } from './map-size.js';
-import type { MapEntry, MapPage, MapView, PageRequest, RetentionMeter } from './map-state.js';
-import { WriteOrder } from './write-order.js';
+} from './commands.ts';
+import { DateProbe } from './date-probe.ts';
+import { ExpiryTimer } from './expiry.ts';
+import { MapMachine } from './map-machine.ts';
+import { type MapOptions, parseMapOptions } from './map-options.ts';
+import { DEADLINE_BYTES, defaultMaxBytes, type MapUsage, mapFull } from './map-size.ts';
+import type { MapEntry, MapPage, MapView, PageRequest, RetentionMeter } from './map-state.ts';
+import { WriteOrder } from './write-order.ts';
 
 export type MapReplica<Value> = Replica<MapCommand<Value>, MapOutcome, MapMachine<Value>>;
 

@@ -1,6 +1,6 @@
 // Decides what happens to a write that a client may have sent before (docs/internals/replication.md, rule 53, write ids).
-import { hashNumber } from '../replica/machine/checksums.js';
-import type { MapOutcome, MapResult, WriteStamp } from './commands.js';
+import { hashNumber } from '../replica/machine/checksums.ts';
+import type { MapOutcome, MapResult, WriteStamp } from './commands.ts';
 
 /** The last write of one writer. Immutable, so that a snapshot can share it. */
 export interface Receipt {

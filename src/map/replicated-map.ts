@@ -1,19 +1,19 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import type { SnapshotStream } from '../base/backups.js';
-import { GraftError } from '../base/errors.js';
-import { describe } from '../base/names.js';
-import type { NodeEvents } from '../base/node-events.js';
-import { notConstructible } from '../base/options.js';
-import type { NodeStatus } from '../election/node/status.js';
-import type { SnapshotOptions } from '../replica/backup/backups.js';
-import { stringifyChecked } from '../replica/machine/json-codec.js';
-import { DEFAULT_TIMEOUT_MS } from '../replica/options.js';
-import { Replica } from '../replica/replica.js';
-import type { Listener } from '../runtime/events.js';
-import { Runtime } from '../runtime/runtime.js';
-import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
-import { KeyUpdates } from './calls/key-updates.js';
+import type { SnapshotStream } from '../base/backups.ts';
+import { GraftError } from '../base/errors.ts';
+import { describe } from '../base/names.ts';
+import type { NodeEvents } from '../base/node-events.ts';
+import { notConstructible } from '../base/options.ts';
+import type { NodeStatus } from '../election/node/status.ts';
+import type { SnapshotOptions } from '../replica/backup/backups.ts';
+import { stringifyChecked } from '../replica/machine/json-codec.ts';
+import { DEFAULT_TIMEOUT_MS } from '../replica/options.ts';
+import { Replica } from '../replica/replica.ts';
+import type { Listener } from '../runtime/events.ts';
+import { Runtime } from '../runtime/runtime.ts';
+import { checkWaiting, type Waiting } from '../runtime/timeouts.ts';
+import { KeyUpdates } from './calls/key-updates.ts';
 import {
   checkKey,
   LIST_OPTIONS,
@@ -27,14 +27,14 @@ import {
   type TransactionResult,
   WATCH_OPTIONS,
   type WatchOptions,
-} from './calls/map-calls.js';
-import type { MapChange } from './change-history.js';
-import { HistoryWatcher, type MapWatcher, openChangeFeed } from './change-readers.js';
-import { type KeyCommand, MAP_LIMITS, type TransactionCommand } from './commands.js';
-import type { MapOptions } from './map-options.js';
-import type { MapUsage } from './map-size.js';
-import type { MapEntry, MapPage } from './map-state.js';
-import { MapStore } from './map-store.js';
+} from './calls/map-calls.ts';
+import type { MapChange } from './change-history.ts';
+import { HistoryWatcher, type MapWatcher, openChangeFeed } from './change-readers.ts';
+import { type KeyCommand, MAP_LIMITS, type TransactionCommand } from './commands.ts';
+import type { MapOptions } from './map-options.ts';
+import type { MapUsage } from './map-size.ts';
+import type { MapEntry, MapPage } from './map-state.ts';
+import { MapStore } from './map-store.ts';
 
 /**
  * A map that several processes share. Each has all of it in memory. A change is committed once a majority has it on disk.

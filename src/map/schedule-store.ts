@@ -1,6 +1,6 @@
-import { checkValue, withMethods } from '../base/options.js';
-import type { ScheduleStore } from '../schedule/options.js';
-import type { ReplicatedMap } from './replicated-map.js';
+import { checkValue, withMethods } from '../base/options.ts';
+import type { ScheduleStore } from '../schedule/options.ts';
+import type { ReplicatedMap } from './replicated-map.ts';
 
 const KEY_PREFIX = 'schedules/';
 

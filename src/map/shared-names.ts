@@ -1,4 +1,4 @@
-import { stringBytes } from './map-size.js';
+import { stringBytes } from './map-size.ts';
 
 /**
  * The limit for each number of properties. V8 has one tree of hidden classes per number, with at most 1,536 branches at

@@ -1,4 +1,4 @@
-import type { KeyCommand, MapWrite, TransactionCommand } from './commands.js';
+import type { KeyCommand, MapWrite, TransactionCommand } from './commands.ts';
 
 type Write = KeyCommand<unknown> | TransactionCommand<unknown>;
 /** A write that keeps its order gets the number of its slot. */

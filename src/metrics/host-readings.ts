@@ -1,7 +1,7 @@
-import { GROUP_PROBLEMS, type GroupsStatus } from '../base/states.js';
-import type { NodeStatus } from '../election/node/status.js';
-import { labelsOf } from './readings.js';
-import type { Labels, Reading } from './registry-metrics.js';
+import { GROUP_PROBLEMS, type GroupsStatus } from '../base/states.ts';
+import type { NodeStatus } from '../election/node/status.ts';
+import { labelsOf } from './readings.ts';
+import type { Labels, Reading } from './registry-metrics.ts';
 
 interface HostReading extends Omit<Reading<NodeStatus>, 'read'> {
   readonly read: (groups: GroupsStatus, id: string) => number | readonly (readonly [Labels, number])[];

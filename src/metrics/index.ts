@@ -3,8 +3,8 @@
  *
  * @packageDocumentation
  */
-export { NodeMetrics, type NodeMetricsOptions, type Watched, type WatchedMap } from './node-metrics.js';
-export { PoolMetrics, type WatchedMember, type WatchedVoter } from './pool-metrics.js';
+export { NodeMetrics, type NodeMetricsOptions, type Watched, type WatchedMap } from './node-metrics.ts';
+export { PoolMetrics, type WatchedMember, type WatchedVoter } from './pool-metrics.ts';
 export type {
   CounterLike,
   GaugeLike,
@@ -13,4 +13,4 @@ export type {
   MetricConfiguration,
   PromClientLike,
   RegistryLike,
-} from './registry-metrics.js';
+} from './registry-metrics.ts';

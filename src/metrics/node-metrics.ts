@@ -1,9 +1,9 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import type { VoteRefusal } from '../base/messages.js';
-import type { NodeStatus } from '../election/node/status.js';
-import type { TraceEvents, TraceMessage } from '../election/node/tracer.js';
-import { HOST_READINGS } from './host-readings.js';
-import { labelsOf, MAP_READINGS, type MapSize, NODE_READINGS } from './readings.js';
+import type { VoteRefusal } from '../base/messages.ts';
+import type { NodeStatus } from '../election/node/status.ts';
+import type { TraceEvents, TraceMessage } from '../election/node/tracer.ts';
+import { HOST_READINGS } from './host-readings.ts';
+import { labelsOf, MAP_READINGS, type MapSize, NODE_READINGS } from './readings.ts';
 import {
   type CounterLike,
   type HistogramLike,
@@ -11,8 +11,8 @@ import {
   type RegistryLike,
   RegistryMetrics,
   type RegistryOptions,
-} from './registry-metrics.js';
-import { registerScheduleMetrics, type WatchedSchedule } from './schedule-readings.js';
+} from './registry-metrics.ts';
+import { registerScheduleMetrics, type WatchedSchedule } from './schedule-readings.ts';
 
 /** The options of {@link NodeMetrics}. */
 export type NodeMetricsOptions<Registry extends RegistryLike> = RegistryOptions<Registry>;

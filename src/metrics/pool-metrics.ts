@@ -1,14 +1,14 @@
-import type { GraftErrorCode } from '../base/errors.js';
-import type { VoterStatus } from '../pool/core/status.js';
-import type { MembershipStatus } from '../pool/member/status.js';
+import type { GraftErrorCode } from '../base/errors.ts';
+import type { VoterStatus } from '../pool/core/status.ts';
+import type { MembershipStatus } from '../pool/member/status.ts';
 import {
   errorSamples,
   type Reading,
   type RegistryLike,
   RegistryMetrics,
   type RegistryOptions,
-} from './registry-metrics.js';
-import { registerScheduleMetrics, type WatchedSchedule } from './schedule-readings.js';
+} from './registry-metrics.ts';
+import { registerScheduleMetrics, type WatchedSchedule } from './schedule-readings.ts';
 
 type ErrorCounts = MembershipStatus['errors'];
 

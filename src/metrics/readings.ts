@@ -1,7 +1,7 @@
-import type { GraftErrorCode } from '../base/errors.js';
-import { type ReplicaMember, type State, WORK_STATES } from '../base/states.js';
-import type { NodeStatus } from '../election/node/status.js';
-import { errorSamples, type Labels, type Reading } from './registry-metrics.js';
+import type { GraftErrorCode } from '../base/errors.ts';
+import { type ReplicaMember, type State, WORK_STATES } from '../base/states.ts';
+import type { NodeStatus } from '../election/node/status.ts';
+import { errorSamples, type Labels, type Reading } from './registry-metrics.ts';
 
 /** A gauge with at most one sample per node. */
 interface MetricReading {

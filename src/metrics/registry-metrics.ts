@@ -1,5 +1,5 @@
-import { GraftError, type GraftErrorCode } from '../base/errors.js';
-import { checkOptions } from '../base/options.js';
+import { GraftError, type GraftErrorCode } from '../base/errors.ts';
+import { checkOptions } from '../base/options.ts';
 
 /** The name of a metric, its help text, and its labels besides the common ones. */
 interface MetricSpec {

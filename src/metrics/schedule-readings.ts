@@ -1,6 +1,6 @@
-import { openingWords } from '../base/printable.js';
-import type { ScheduleStatus } from '../schedule/core/schedule.js';
-import type { Labels, Reading, RegistryLike, RegistryMetrics } from './registry-metrics.js';
+import { openingWords } from '../base/printable.ts';
+import type { ScheduleStatus } from '../schedule/core/schedule.ts';
+import type { Labels, Reading, RegistryLike, RegistryMetrics } from './registry-metrics.ts';
 
 /** Every distinct error is a series, and a message with an id or a time in it differs on every run. */
 const MAX_ERRORS_PER_DAY = 10;

@@ -1,14 +1,14 @@
-import { GraftError } from '../base/errors.js';
-import { describe } from '../base/names.js';
-import type { Clock } from '../runtime/clock.js';
-import { Runtime, SharedParts } from '../runtime/runtime.js';
-import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
-import { MAX_FRAGMENTED_BYTES, withFragments } from '../transport/fragments.js';
-import { TypedChannel } from '../transport/typed-channel.js';
-import { isPoolName, type PoolName, type Session } from './core/ids.js';
-import type { PoolMessage } from './core/messages.js';
-import type { ControlMessage } from './wire/codec.js';
-import { decodePoolMessage, encodePoolMessage } from './wire/codec.js';
+import { GraftError } from '../base/errors.ts';
+import { describe } from '../base/names.ts';
+import type { Clock } from '../runtime/clock.ts';
+import { Runtime, SharedParts } from '../runtime/runtime.ts';
+import type { ChannelContext, ChannelDriver } from '../transport/channel-driver.ts';
+import { MAX_FRAGMENTED_BYTES, withFragments } from '../transport/fragments.ts';
+import { TypedChannel } from '../transport/typed-channel.ts';
+import { isPoolName, type PoolName, type Session } from './core/ids.ts';
+import type { PoolMessage } from './core/messages.ts';
+import type { ControlMessage } from './wire/codec.ts';
+import { decodePoolMessage, encodePoolMessage } from './wire/codec.ts';
 
 export type PoolChannel = TypedChannel<PoolMessage | ControlMessage>;
 

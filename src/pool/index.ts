@@ -6,34 +6,34 @@
  * @packageDocumentation
  */
 
-export { GraftError, type GraftErrorCode } from '../base/errors.js';
-export type { Term } from '../base/messages.js';
-export type { NodeId } from '../base/names.js';
-export type { AttemptEvent } from '../base/node-events.js';
-export type { WorkState } from '../base/states.js';
-export type { Listener } from '../runtime/events.js';
-export type { LoggerLike } from '../runtime/logger.js';
-export type { Waiting } from '../runtime/timeouts.js';
-export type { LeadOptions, RetryOptions } from '../runtime/work/lead-options.js';
-export type { Leadership, Work } from '../runtime/work/leader-task.js';
-export type { PastRun, RunState, RunStatus, ScheduleCounts, ScheduleStatus } from '../schedule/core/schedule.js';
-export type { CronLike } from '../schedule/cron.js';
+export { GraftError, type GraftErrorCode } from '../base/errors.ts';
+export type { Term } from '../base/messages.ts';
+export type { NodeId } from '../base/names.ts';
+export type { AttemptEvent } from '../base/node-events.ts';
+export type { WorkState } from '../base/states.ts';
+export type { Listener } from '../runtime/events.ts';
+export type { LoggerLike } from '../runtime/logger.ts';
+export type { Waiting } from '../runtime/timeouts.ts';
+export type { LeadOptions, RetryOptions } from '../runtime/work/lead-options.ts';
+export type { Leadership, Work } from '../runtime/work/leader-task.ts';
+export type { PastRun, RunState, RunStatus, ScheduleCounts, ScheduleStatus } from '../schedule/core/schedule.ts';
+export type { CronLike } from '../schedule/cron.ts';
 export type {
   GroupOfSchedules,
   GroupSchedule,
   ScheduleGroupJob,
   ScheduleGroupOptions,
   ScheduleGroupRun,
-} from '../schedule/group-list.js';
-export type { ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from '../schedule/options.js';
-export type { RemoveScheduleOptions, ScheduleControls, TriggerOptions } from '../schedule/schedule-controls.js';
-export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
-export type { ElectionName, PoolName, Session } from './core/ids.js';
-export type { LossReason } from './core/member-io.js';
-export type { Seat, VoterList } from './core/messages.js';
-export type { VoterOptions } from './core/options.js';
-export type { MemberMetadata } from './core/profile.js';
-export type { NamedShards, Shards } from './core/shards.js';
+} from '../schedule/group-list.ts';
+export type { ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from '../schedule/options.ts';
+export type { RemoveScheduleOptions, ScheduleControls, TriggerOptions } from '../schedule/schedule-controls.ts';
+export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.ts';
+export type { ElectionName, PoolName, Session } from './core/ids.ts';
+export type { LossReason } from './core/member-io.ts';
+export type { Seat, VoterList } from './core/messages.ts';
+export type { VoterOptions } from './core/options.ts';
+export type { MemberMetadata } from './core/profile.ts';
+export type { NamedShards, Shards } from './core/shards.ts';
 export type {
   MemberElectionStatus,
   MemberStatus,
@@ -42,15 +42,15 @@ export type {
   StoodByStatus,
   VoterElectionStatus,
   VoterStatus,
-} from './core/status.js';
-export type { LeaderChange } from './member/leaders/leader-directory.js';
-export type { LeaderHint } from './member/leaders/leader-source.js';
-export type { PoolOptions } from './member/options.js';
-export type { LeaderOfOptions } from './member/pool.js';
-export { Pool } from './member/pool.js';
-export type { NamedShardLeadership, NamedShardWork, ShardLeadership, ShardWork } from './member/sharded-work.js';
-export type { LedElectionStatus, MembershipStatus, PoolEvents } from './member/status.js';
-export type { VoterJournal } from './storage/voter-journal.js';
-export { MemoryJournal } from './storage/voter-journal.js';
-export type { VoterStartOptions } from './voter/options.js';
-export { Voter, type VoterEvents } from './voter/voter.js';
+} from './core/status.ts';
+export type { LeaderChange } from './member/leaders/leader-directory.ts';
+export type { LeaderHint } from './member/leaders/leader-source.ts';
+export type { PoolOptions } from './member/options.ts';
+export type { LeaderOfOptions } from './member/pool.ts';
+export { Pool } from './member/pool.ts';
+export type { NamedShardLeadership, NamedShardWork, ShardLeadership, ShardWork } from './member/sharded-work.ts';
+export type { LedElectionStatus, MembershipStatus, PoolEvents } from './member/status.ts';
+export type { VoterJournal } from './storage/voter-journal.ts';
+export { MemoryJournal } from './storage/voter-journal.ts';
+export type { VoterStartOptions } from './voter/options.ts';
+export { Voter, type VoterEvents } from './voter/voter.ts';

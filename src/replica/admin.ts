@@ -1,11 +1,11 @@
-import type { SnapshotStream } from '../base/backups.js';
-import { GraftError } from '../base/errors.js';
-import type { JsonObject } from '../base/json.js';
-import { describe, type NodeId, parseNodeId } from '../base/names.js';
-import { invalidOption } from '../base/options.js';
-import type { AdminReply } from '../election/rpc-driver.js';
-import type { Backups, SnapshotOptions } from './backup/backups.js';
-import type { ReplicaMembers } from './requests/members.js';
+import type { SnapshotStream } from '../base/backups.ts';
+import { GraftError } from '../base/errors.ts';
+import type { JsonObject } from '../base/json.ts';
+import { describe, type NodeId, parseNodeId } from '../base/names.ts';
+import { invalidOption } from '../base/options.ts';
+import type { AdminReply } from '../election/rpc-driver.ts';
+import type { Backups, SnapshotOptions } from './backup/backups.ts';
+import type { ReplicaMembers } from './requests/members.ts';
 
 /** The requests that only a host serves. `args` is unchecked JSON. */
 export interface AdministeredGroups {

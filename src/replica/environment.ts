@@ -1,16 +1,16 @@
-import type { GroupNumber } from '../base/names.js';
-import type { ReplicaStatus } from '../base/states.js';
-import type { CoverPort } from '../election/core/cover-port.js';
-import type { NodeStatus } from '../election/node/status.js';
-import type { Clock } from '../runtime/clock.js';
-import type { Administered } from './admin.js';
-import { DiskSpace, type DiskSpaceDeps, type ReplicaSpace } from './capacity/disk-space.js';
-import type { MembershipOptions } from './core/raft/admission.js';
-import { ownLimits, type ReplicaLimits } from './limits/limits.js';
-import type { DatabaseGate } from './machine/persistent/managed-database.js';
-import type { ReplicaConditions, ReplicaPolicy } from './policy.js';
-import type { ReplicaControl } from './replica-control.js';
-import type { Entry } from './state-machine.js';
+import type { GroupNumber } from '../base/names.ts';
+import type { ReplicaStatus } from '../base/states.ts';
+import type { CoverPort } from '../election/core/cover-port.ts';
+import type { NodeStatus } from '../election/node/status.ts';
+import type { Clock } from '../runtime/clock.ts';
+import type { Administered } from './admin.ts';
+import { DiskSpace, type DiskSpaceDeps, type ReplicaSpace } from './capacity/disk-space.ts';
+import type { MembershipOptions } from './core/raft/admission.ts';
+import { ownLimits, type ReplicaLimits } from './limits/limits.ts';
+import type { DatabaseGate } from './machine/persistent/managed-database.ts';
+import type { ReplicaConditions, ReplicaPolicy } from './policy.ts';
+import type { ReplicaControl } from './replica-control.ts';
+import type { Entry } from './state-machine.ts';
 
 // The seam between a replica and a `ReplicaHost` (docs/internals/groups.md, rule G1, ordinary replicas).
 

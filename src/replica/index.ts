@@ -11,9 +11,9 @@
  * @packageDocumentation
  */
 
-export type { BackupProgress, SnapshotStream } from '../base/backups.js';
-export { GraftError, type GraftErrorCode } from '../base/errors.js';
-export type { ClusterName, NodeId } from '../base/names.js';
+export type { BackupProgress, SnapshotStream } from '../base/backups.ts';
+export { GraftError, type GraftErrorCode } from '../base/errors.ts';
+export type { ClusterName, NodeId } from '../base/names.ts';
 export type {
   GroupProblem,
   GroupsStatus,
@@ -22,15 +22,15 @@ export type {
   ReplicaStatus,
   TransferProgress,
   UnhealthyGroup,
-} from '../base/states.js';
-export type { Timings, TimingsName } from '../base/timings.js';
-export type { ReplicaSeat, RosterMember, StorageId } from '../election/core/seats.js';
-export type { ElectionNode } from '../election/node/election-node.js';
-export type { Handler } from '../election/node/handler.js';
-export type { RpcDriver } from '../election/rpc-driver.js';
-export type { GroupFailure, HostBackup, HostRestore, SavedGroup } from '../host/backup/backup-directory.js';
-export { forceNewCluster } from '../host/backup/force-new-cluster.js';
-export type { GroupLocation } from '../host/calls/call-router.js';
+} from '../base/states.ts';
+export type { Timings, TimingsName } from '../base/timings.ts';
+export type { ReplicaSeat, RosterMember, StorageId } from '../election/core/seats.ts';
+export type { ElectionNode } from '../election/node/election-node.ts';
+export type { Handler } from '../election/node/handler.ts';
+export type { RpcDriver } from '../election/rpc-driver.ts';
+export type { GroupFailure, HostBackup, HostRestore, SavedGroup } from '../host/backup/backup-directory.ts';
+export { forceNewCluster } from '../host/backup/force-new-cluster.ts';
+export type { GroupLocation } from '../host/calls/call-router.ts';
 export type {
   BackupOptions,
   GroupOptions,
@@ -42,11 +42,11 @@ export type {
   RestoreAllOptions,
   RestoreGroupOptions,
   ServeOptions,
-} from '../host/options.js';
-export { ReplicaHost } from '../host/replica-host.js';
-export type { MapChange, MapChanges, VersionedChange } from '../map/change-history.js';
-export type { MapWatcher } from '../map/change-readers.js';
-export type { KeyVersion } from '../map/commands.js';
+} from '../host/options.ts';
+export { ReplicaHost } from '../host/replica-host.ts';
+export type { MapChange, MapChanges, VersionedChange } from '../map/change-history.ts';
+export type { MapWatcher } from '../map/change-readers.ts';
+export type { KeyVersion } from '../map/commands.ts';
 export type {
   ListOptions,
   MapOptions,
@@ -55,40 +55,40 @@ export type {
   SetOptions,
   TransactionResult,
   WatchOptions,
-} from '../map/map-options.js';
-export type { MapUsage } from '../map/map-size.js';
-export type { MapEntry, MapPage } from '../map/map-state.js';
-export { ReplicatedMap } from '../map/replicated-map.js';
-export { mapScheduleStore } from '../map/schedule-store.js';
-export type { LoggerLike } from '../runtime/logger.js';
-export type { Waiting } from '../runtime/timeouts.js';
-export type { LeadOptions } from '../runtime/work/lead-options.js';
-export type { Leadership, Work } from '../runtime/work/leader-task.js';
-export type { PastRun, RunState, RunStatus, ScheduleCounts, ScheduleStatus } from '../schedule/core/schedule.js';
-export type { CronLike } from '../schedule/cron.js';
-export type { ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from '../schedule/options.js';
-export type { RemoveScheduleOptions, ScheduleControls, TriggerOptions } from '../schedule/schedule-controls.js';
-export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.js';
-export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.js';
-export type { SnapshotOptions } from './backup/backups.js';
-export type { RecoveredGroups, Recovery } from './backup/recovering-log.js';
+} from '../map/map-options.ts';
+export type { MapUsage } from '../map/map-size.ts';
+export type { MapEntry, MapPage } from '../map/map-state.ts';
+export { ReplicatedMap } from '../map/replicated-map.ts';
+export { mapScheduleStore } from '../map/schedule-store.ts';
+export type { LoggerLike } from '../runtime/logger.ts';
+export type { Waiting } from '../runtime/timeouts.ts';
+export type { LeadOptions } from '../runtime/work/lead-options.ts';
+export type { Leadership, Work } from '../runtime/work/leader-task.ts';
+export type { PastRun, RunState, RunStatus, ScheduleCounts, ScheduleStatus } from '../schedule/core/schedule.ts';
+export type { CronLike } from '../schedule/cron.ts';
+export type { ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from '../schedule/options.ts';
+export type { RemoveScheduleOptions, ScheduleControls, TriggerOptions } from '../schedule/schedule-controls.ts';
+export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.ts';
+export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.ts';
+export type { SnapshotOptions } from './backup/backups.ts';
+export type { RecoveredGroups, Recovery } from './backup/recovering-log.ts';
 export {
   type ForceNewClusterOptions,
   type RestoreSnapshotOptions,
   restoreSnapshot,
   type VerifiedSnapshot,
   verifySnapshot,
-} from './backup/recovery.js';
-export type { Roster, SeatList } from './core/membership/seats.js';
-export type { HardState, LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from './core/replication/log.js';
+} from './backup/recovery.ts';
+export type { Roster, SeatList } from './core/membership/seats.ts';
+export type { HardState, LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from './core/replication/log.ts';
 export {
   type PersistentSnapshot,
   PersistentStateMachine,
-} from './machine/persistent/persistent-state-machine.js';
-export type { ReplicaOptions, ReplicationOptions } from './options.js';
-export { Replica } from './replica.js';
-export type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from './requests/members.js';
-export type { CommandCodec, Entry, StateMachine } from './state-machine.js';
+} from './machine/persistent/persistent-state-machine.ts';
+export type { ReplicaOptions, ReplicationOptions } from './options.ts';
+export { Replica } from './replica.ts';
+export type { AddMemberOptions, ReplicaMembers, UpdateMemberOptions } from './requests/members.ts';
+export type { CommandCodec, Entry, StateMachine } from './state-machine.ts';
 export type {
   LogOwner,
   LogPorts,
@@ -98,4 +98,4 @@ export type {
   SnapshotStreams,
   SnapshotWriter,
   StoredLog,
-} from './storage/log-storage.js';
+} from './storage/log-storage.ts';

@@ -1,5 +1,5 @@
-import type { NodeId } from '../base/names.js';
-import type { AssumedVersions, ComparisonPolicy, MachineView } from './core/raft/comparison-io.js';
+import type { NodeId } from '../base/names.ts';
+import type { AssumedVersions, ComparisonPolicy, MachineView } from './core/raft/comparison-io.ts';
 
 /** The behaviour that differs between a replica on its own and one of thousands. */
 export interface ReplicaPolicy extends ComparisonPolicy {

@@ -1,21 +1,21 @@
-import type { GraftError } from '../base/errors.js';
-import type { Footprint } from '../base/host-vitals.js';
-import type { PreVoteRequest, Term } from '../base/messages.js';
-import type { NodeId } from '../base/names.js';
-import type { GroupProblem } from '../base/states.js';
-import type { Shell } from '../election/node/shell.js';
-import { type Clock, instantOf } from '../runtime/clock.js';
-import type { Permits } from '../runtime/concurrency.js';
-import type { Reporter } from '../runtime/reporter.js';
-import type { Waiting } from '../runtime/timeouts.js';
-import type { Backups } from './backup/backups.js';
-import { memberAt } from './core/membership/configuration.js';
-import type { MembershipView } from './core/membership/membership-view.js';
-import type { SeatList } from './core/membership/seats.js';
-import type { RaftGroup } from './core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from './core/raft/raft-io.js';
-import type { LogIndex } from './core/replication/log.js';
-import type { MemberRequests } from './requests/members.js';
+import type { GraftError } from '../base/errors.ts';
+import type { Footprint } from '../base/host-vitals.ts';
+import type { PreVoteRequest, Term } from '../base/messages.ts';
+import type { NodeId } from '../base/names.ts';
+import type { GroupProblem } from '../base/states.ts';
+import type { Shell } from '../election/node/shell.ts';
+import { type Clock, instantOf } from '../runtime/clock.ts';
+import type { Permits } from '../runtime/concurrency.ts';
+import type { Reporter } from '../runtime/reporter.ts';
+import type { Waiting } from '../runtime/timeouts.ts';
+import type { Backups } from './backup/backups.ts';
+import { memberAt } from './core/membership/configuration.ts';
+import type { MembershipView } from './core/membership/membership-view.ts';
+import type { SeatList } from './core/membership/seats.ts';
+import type { RaftGroup } from './core/raft/raft-group.ts';
+import type { PostedRaftInput, RaftEffect } from './core/raft/raft-io.ts';
+import type { LogIndex } from './core/replication/log.ts';
+import type { MemberRequests } from './requests/members.ts';
 
 /** The parts of a `ReplicaShell` that its control uses. */
 interface ControlledShell extends Shell<RaftEffect, PostedRaftInput> {

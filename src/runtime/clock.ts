@@ -1,5 +1,5 @@
-import type { Instant } from '../base/instants.js';
-import { type MachineClocks, machineClocks, SteplessWallTime } from './machine-clocks.js';
+import type { Instant } from '../base/instants.ts';
+import { type MachineClocks, machineClocks, SteplessWallTime } from './machine-clocks.ts';
 
 /** A pending timer of a {@link Clock}. */
 export interface Timer {
@@ -124,8 +124,7 @@ export class DelayWatch {
 
   /** {@inheritDoc Clock.watchDelay} */
   watch(everyMs: number, onLate: OnLate): Timer {
-    const ticks = this.#ticks.get(everyMs) ?? new DelayTicks(everyMs);
-    this.#ticks.set(everyMs, ticks);
+    const ticks = this.#ticks.getOrInsertComputed(everyMs, () => new DelayTicks(everyMs));
     const watcher = { onLate };
     ticks.watchers.add(watcher);
     return {

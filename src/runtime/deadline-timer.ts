@@ -1,5 +1,5 @@
-import type { Clock, Timer, Timers } from './clock.js';
-import { EventQueue } from './event-queue.js';
+import type { Clock, Timer, Timers } from './clock.ts';
+import { EventQueue } from './event-queue.ts';
 
 /** None of these functions may throw. */
 export interface DeadlineTimerOwner {

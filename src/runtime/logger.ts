@@ -7,9 +7,9 @@ import {
   isError,
   MAX_CAUSES,
   rawMessage,
-} from '../base/errors.js';
-import { describe } from '../base/names.js';
-import { printableStack, redacted, redactedStack } from '../base/printable.js';
+} from '../base/errors.ts';
+import { describe } from '../base/names.ts';
+import { printableStack, redacted, redactedStack } from '../base/printable.ts';
 
 /** The part of a logger that is used here. `console` has it, and so have the loggers of pino and winston. */
 export interface LoggerLike {

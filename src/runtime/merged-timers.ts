@@ -1,5 +1,5 @@
-import type { Clock, Timer } from './clock.js';
-import { EventQueue, type QueuedEvent } from './event-queue.js';
+import type { Clock, Timer } from './clock.ts';
+import { EventQueue, type QueuedEvent } from './event-queue.ts';
 
 /** The timers of the event loop itself. */
 export type NativeTimers = Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput'>;

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
-import type { Incarnation, ProcessLocation } from '../base/messages.js';
-import type { Rng } from '../base/random.js';
-import type { Clock } from './clock.js';
+import type { Incarnation, ProcessLocation } from '../base/messages.ts';
+import type { Rng } from '../base/random.ts';
+import type { Clock } from './clock.ts';
 
 const MAX_INCARNATION = 2 ** 48 - 1;
 

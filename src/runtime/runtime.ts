@@ -1,6 +1,6 @@
-import { type OptionRule, withMethods } from '../base/options.js';
-import { type Clock, DelayWatch, steplessClock, systemClock } from './clock.js';
-import { MergedTimers } from './merged-timers.js';
+import { type OptionRule, withMethods } from '../base/options.ts';
+import { type Clock, DelayWatch, steplessClock, systemClock } from './clock.ts';
+import { MergedTimers } from './merged-timers.ts';
 
 /** The rules for the options `clock` and `rng`. */
 export const CLOCK: OptionRule = withMethods(

@@ -1,7 +1,7 @@
-import { causeText, GraftError } from '../base/errors.js';
-import { AsyncContext } from './async-context.js';
-import type { Clock } from './clock.js';
-import { DeadlineTimer, type DeadlineTimerOwner } from './deadline-timer.js';
+import { causeText, GraftError } from '../base/errors.ts';
+import { AsyncContext } from './async-context.ts';
+import type { Clock } from './clock.ts';
+import { DeadlineTimer, type DeadlineTimerOwner } from './deadline-timer.ts';
 
 /** What a pure core returns for one input. */
 export interface StepResult<Effect> {

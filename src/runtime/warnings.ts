@@ -1,5 +1,5 @@
-import type { GraftError } from '../base/errors.js';
-import { printable } from '../base/printable.js';
+import type { GraftError } from '../base/errors.ts';
+import { printable } from '../base/printable.ts';
 
 /** Emits a process warning of the type `GraftWarning`, for a condition at run time. Wrong input throws instead. */
 export function warn(error: Pick<GraftError, 'message'> & Partial<GraftError>): void {

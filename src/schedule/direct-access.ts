@@ -1,17 +1,17 @@
 // Serves requests from the records themselves, when no leader does. Every write is a compare-and-set, so a leader that
 // appears meanwhile cannot start a run without seeing it.
-import { causeText, GraftError } from '../base/errors.js';
-import { isClusterName } from '../base/names.js';
-import { type Clock, calendarMs } from '../runtime/clock.js';
-import { forEachAtOnce } from '../runtime/concurrency.js';
-import { parseScheduleRecord } from './core/record-json.js';
-import { removedRecord, withPauseRequests } from './core/request-rules.js';
-import { isRemoved, type ScheduleStatus } from './core/schedule.js';
-import { byScheduleName, statusOf } from './core/schedule-status.js';
-import type { TriggerOutcome } from './core/trigger.js';
-import type { ScheduleStore, WatchedScheduleStore } from './options.js';
-import { nearestSchedule, type TriggerCall, unconfirmedTrigger, unknownSchedule } from './remote-trigger.js';
-import { StoredRecord, withStoreTimeout } from './stored-record.js';
+import { causeText, GraftError } from '../base/errors.ts';
+import { isClusterName } from '../base/names.ts';
+import { type Clock, calendarMs } from '../runtime/clock.ts';
+import { forEachAtOnce } from '../runtime/concurrency.ts';
+import { parseScheduleRecord } from './core/record-json.ts';
+import { removedRecord, withPauseRequests } from './core/request-rules.ts';
+import { isRemoved, type ScheduleStatus } from './core/schedule.ts';
+import { byScheduleName, statusOf } from './core/schedule-status.ts';
+import type { TriggerOutcome } from './core/trigger.ts';
+import type { ScheduleStore, WatchedScheduleStore } from './options.ts';
+import { nearestSchedule, type TriggerCall, unconfirmedTrigger, unknownSchedule } from './remote-trigger.ts';
+import { StoredRecord, withStoreTimeout } from './stored-record.ts';
 
 const READS_AT_ONCE = 100;
 

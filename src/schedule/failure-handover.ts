@@ -1,4 +1,4 @@
-import type { RunState, SchedulePolicy } from './core/schedule.js';
+import type { RunState, SchedulePolicy } from './core/schedule.ts';
 
 /** How long an instance leads before its second handover. */
 const FIRST_TENURE_MS = 60_000;

@@ -1,12 +1,12 @@
 // What a user passes for a group of schedules, and which shard each schedule belongs to.
 import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
-import { GraftError } from '../base/errors.js';
-import { describe } from '../base/names.js';
-import { checkOptions, checkValue, invalidOption, type OptionTable, ofType, required } from '../base/options.js';
-import type { Timetable } from './core/schedule.js';
-import { parseCron, timetableOf } from './cron.js';
-import { checkPattern, checkScheduleName, parseTime, type ScheduledRun, type ScheduleOptions } from './options.js';
+import { GraftError } from '../base/errors.ts';
+import { describe } from '../base/names.ts';
+import { checkOptions, checkValue, invalidOption, type OptionTable, ofType, required } from '../base/options.ts';
+import type { Timetable } from './core/schedule.ts';
+import { parseCron, timetableOf } from './cron.ts';
+import { checkPattern, checkScheduleName, parseTime, type ScheduledRun, type ScheduleOptions } from './options.ts';
 
 /** One schedule of a group. */
 export interface GroupSchedule {

@@ -1,11 +1,11 @@
-import { GraftError } from '../base/errors.js';
-import { bindContext } from '../runtime/async-context.js';
-import type { Timer, Timers } from '../runtime/clock.js';
-import { ChildSignal, onAbort } from '../runtime/timeouts.js';
-import type { Leadership } from '../runtime/work/leader-task.js';
-import { sleepOrThrow } from '../runtime/work/sleep.js';
-import type { RunStatus } from './core/schedule.js';
-import { RunInterrupted, type ScheduledJob, type ScheduledRun } from './options.js';
+import { GraftError } from '../base/errors.ts';
+import { bindContext } from '../runtime/async-context.ts';
+import type { Timer, Timers } from '../runtime/clock.ts';
+import { ChildSignal, onAbort } from '../runtime/timeouts.ts';
+import type { Leadership } from '../runtime/work/leader-task.ts';
+import { sleepOrThrow } from '../runtime/work/sleep.ts';
+import type { RunStatus } from './core/schedule.ts';
+import { RunInterrupted, type ScheduledJob, type ScheduledRun } from './options.ts';
 
 /** Lets the owner watch a call of the job. A wrapper of the job would not do: reading `lost` counts as using it. */
 export type TrackJob = (call: () => unknown, lost: AbortSignal) => Promise<void>;

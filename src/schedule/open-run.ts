@@ -1,5 +1,5 @@
-import { awaitsOutcome, withHandover } from './core/run-rules.js';
-import type { RunOutcome, ScheduleRecord } from './core/schedule.js';
+import { awaitsOutcome, withHandover } from './core/run-rules.ts';
+import type { RunOutcome, ScheduleRecord } from './core/schedule.ts';
 
 /** A run that this instance has tried to record as running, and whose end is not recorded yet. */
 export interface OpenRun {

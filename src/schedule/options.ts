@@ -1,7 +1,7 @@
 /// <reference lib="esnext.temporal" />
 
-import { GraftError } from '../base/errors.js';
-import { isClusterName, MAX_NAME_LENGTH } from '../base/names.js';
+import { GraftError } from '../base/errors.ts';
+import { isClusterName, MAX_NAME_LENGTH } from '../base/names.ts';
 import {
   checkOptions,
   checkValue,
@@ -15,11 +15,11 @@ import {
   ofType,
   oneOf,
   withMethods,
-} from '../base/options.js';
-import { ABORT_SIGNAL, type Waiting } from '../runtime/timeouts.js';
-import type { Leadership } from '../runtime/work/leader-task.js';
-import { isTime, type SchedulePolicy } from './core/schedule.js';
-import type { CronLike } from './cron.js';
+} from '../base/options.ts';
+import { ABORT_SIGNAL, type Waiting } from '../runtime/timeouts.ts';
+import type { Leadership } from '../runtime/work/leader-task.ts';
+import { isTime, type SchedulePolicy } from './core/schedule.ts';
+import type { CronLike } from './cron.ts';
 
 /** One run, as a scheduled job receives it. */
 export interface ScheduledRun extends Omit<Leadership, 'setFailing'> {

@@ -1,12 +1,12 @@
-import { GraftError, type GraftErrorCode, publishedText } from '../base/errors.js';
-import type { Term } from '../base/messages.js';
-import { nearestName } from '../base/options.js';
-import type { Clock } from '../runtime/clock.js';
-import { sleepUnlessAborted } from '../runtime/timeouts.js';
-import type { ScheduleCommand } from './core/request-rules.js';
-import type { ScheduleStatus } from './core/schedule.js';
-import { readTriggerOutcome, type TriggerOutcome, type TriggerRequest } from './core/trigger.js';
-import { UNCONFIRMED_ADVICE } from './run-requests.js';
+import { GraftError, type GraftErrorCode, publishedText } from '../base/errors.ts';
+import type { Term } from '../base/messages.ts';
+import { nearestName } from '../base/options.ts';
+import type { Clock } from '../runtime/clock.ts';
+import { sleepUnlessAborted } from '../runtime/timeouts.ts';
+import type { ScheduleCommand } from './core/request-rules.ts';
+import type { ScheduleStatus } from './core/schedule.ts';
+import { readTriggerOutcome, type TriggerOutcome, type TriggerRequest } from './core/trigger.ts';
+import { UNCONFIRMED_ADVICE } from './run-requests.ts';
 
 export const TRIGGER_TIMEOUT_MS = 30_000;
 /** After this long without a response, the caller checks who leads and sends the request again. */

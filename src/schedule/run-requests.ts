@@ -1,7 +1,7 @@
-import { GraftError } from '../base/errors.js';
-import type { Timers } from '../runtime/clock.js';
-import type { RequestBatch, ScheduleCommand } from './core/request-rules.js';
-import type { ScheduleRecord } from './core/schedule.js';
+import { GraftError } from '../base/errors.ts';
+import type { Timers } from '../runtime/clock.ts';
+import type { RequestBatch, ScheduleCommand } from './core/request-rules.ts';
+import type { ScheduleRecord } from './core/schedule.ts';
 
 export const UNCONFIRMED_ADVICE = 'It may still take effect: check the status before you repeat it';
 const TIMEOUT_MS = 10_000;

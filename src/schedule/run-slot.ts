@@ -1,6 +1,6 @@
-import type { Clock } from '../runtime/clock.js';
-import type { Permits } from '../runtime/concurrency.js';
-import type { SchedulePolicy, ScheduleRecord } from './core/schedule.js';
+import type { Clock } from '../runtime/clock.ts';
+import type { Permits } from '../runtime/concurrency.ts';
+import type { SchedulePolicy, ScheduleRecord } from './core/schedule.ts';
 
 /** One schedule's claim to a place among the runs that its group may have at once. It keeps its turn across other steps. */
 export class RunSlot {

@@ -1,12 +1,12 @@
 // The calls with which a program operates its schedules.
-import { aboutSchedule, GraftError } from '../base/errors.js';
-import type { OptionTable } from '../base/options.js';
-import { checkWaiting, type Waiting } from '../runtime/timeouts.js';
-import type { PastRun, ScheduleStatus } from './core/schedule.js';
-import { parseScheduleStatus } from './core/schedule-json.js';
-import type { TriggerOutcome } from './core/trigger.js';
-import { checkScheduleName, parseTime, SCHEDULE_STORE, type ScheduleStore } from './options.js';
-import { scheduledAtOf, type TriggerCall } from './remote-trigger.js';
+import { aboutSchedule, GraftError } from '../base/errors.ts';
+import type { OptionTable } from '../base/options.ts';
+import { checkWaiting, type Waiting } from '../runtime/timeouts.ts';
+import type { PastRun, ScheduleStatus } from './core/schedule.ts';
+import { parseScheduleStatus } from './core/schedule-json.ts';
+import type { TriggerOutcome } from './core/trigger.ts';
+import { checkScheduleName, parseTime, SCHEDULE_STORE, type ScheduleStore } from './options.ts';
+import { scheduledAtOf, type TriggerCall } from './remote-trigger.ts';
 
 /** Options of `trigger()`. */
 export interface TriggerOptions extends Waiting {

@@ -1,18 +1,18 @@
 // Many schedules with one job, such as one for each tenant. They are hashed onto a fixed number of shards, and the owner of a
 // shard runs a Scheduler for each of its schedules. So they need no elections of their own.
-import { aboutSchedule, GraftError, publishedText } from '../base/errors.js';
-import { Permits } from '../runtime/concurrency.js';
-import { ChildSignal, forManyCalls, nextTurn, onAbort, sleepUnlessAborted, untilAborted } from '../runtime/timeouts.js';
-import type { Leadership } from '../runtime/work/leader-task.js';
-import type { SchedulePolicy, ScheduleStatus } from './core/schedule.js';
-import { scheduleFinding } from './core/schedule-finding.js';
-import { MAX_NAMED } from './core/schedule-json.js';
-import { type ShardStatus, summaryOf } from './core/schedule-status.js';
-import { GroupList, type GroupSchedule, type ScheduleGroupJob, shardElection, shardOf } from './group-list.js';
-import type { TrackJob } from './job-attempt.js';
-import type { ScheduledJob, ScheduleStore } from './options.js';
-import { RECHECK_MS, type RegisteredSchedule, Scheduler } from './scheduler.js';
-import { SteadyDate } from './steady-date.js';
+import { aboutSchedule, GraftError, publishedText } from '../base/errors.ts';
+import { Permits } from '../runtime/concurrency.ts';
+import { ChildSignal, forManyCalls, nextTurn, onAbort, sleepUnlessAborted, untilAborted } from '../runtime/timeouts.ts';
+import type { Leadership } from '../runtime/work/leader-task.ts';
+import type { SchedulePolicy, ScheduleStatus } from './core/schedule.ts';
+import { scheduleFinding } from './core/schedule-finding.ts';
+import { MAX_NAMED } from './core/schedule-json.ts';
+import { type ShardStatus, summaryOf } from './core/schedule-status.ts';
+import { GroupList, type GroupSchedule, type ScheduleGroupJob, shardElection, shardOf } from './group-list.ts';
+import type { TrackJob } from './job-attempt.ts';
+import type { ScheduledJob, ScheduleStore } from './options.ts';
+import { RECHECK_MS, type RegisteredSchedule, Scheduler } from './scheduler.ts';
+import { SteadyDate } from './steady-date.ts';
 
 /** More calls of the store in one round trip would delay the renewal of the leases. */
 const MAX_CALLS = 100;

@@ -1,9 +1,9 @@
-import { BackOff } from '../base/backoff.js';
-import { aboutSchedule, causeText, GraftError, publishedText } from '../base/errors.js';
-import type { Clock } from '../runtime/clock.js';
-import type { Leadership, SetFailing } from '../runtime/work/leader-task.js';
-import type { ScheduleState } from './core/schedule-status.js';
-import type { ScheduleLog } from './schedule-log.js';
+import { BackOff } from '../base/backoff.ts';
+import { aboutSchedule, causeText, GraftError, publishedText } from '../base/errors.ts';
+import type { Clock } from '../runtime/clock.ts';
+import type { Leadership, SetFailing } from '../runtime/work/leader-task.ts';
+import type { ScheduleState } from './core/schedule-status.ts';
+import type { ScheduleLog } from './schedule-log.ts';
 
 export const STORE_BACKOFF = { firstMs: 50, maxMs: 2_000, resetAfterMs: Number.POSITIVE_INFINITY } as const;
 /** After the store has failed for this long, the leader steps down, since another instance may reach it. */

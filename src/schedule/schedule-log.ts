@@ -1,8 +1,8 @@
-import { aboutSchedule, fullCauseText, GraftError } from '../base/errors.js';
-import type { Term } from '../base/messages.js';
-import { describe } from '../base/names.js';
-import type { AttemptEvent } from '../base/node-events.js';
-import type { Reporter } from '../runtime/reporter.js';
+import { aboutSchedule, fullCauseText, GraftError } from '../base/errors.ts';
+import type { Term } from '../base/messages.ts';
+import { describe } from '../base/names.ts';
+import type { AttemptEvent } from '../base/node-events.ts';
+import type { Reporter } from '../runtime/reporter.ts';
 import type {
   AbandonedRun,
   RunStatus,
@@ -10,10 +10,10 @@ import type {
   ScheduleRecord,
   SkippedRuns,
   Timetable,
-} from './core/schedule.js';
-import { activeGap } from './core/schedule-rules.js';
-import { overdueMsOf } from './core/schedule-status.js';
-import type { AttemptEnd } from './job-attempt.js';
+} from './core/schedule.ts';
+import { activeGap } from './core/schedule-rules.ts';
+import { overdueMsOf } from './core/schedule-status.ts';
+import type { AttemptEnd } from './job-attempt.ts';
 
 const LARGE_CATCH_UP = 10;
 /** A larger catch-up is extrapolated, since listing it would block the event loop. */

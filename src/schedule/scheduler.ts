@@ -7,31 +7,31 @@
 //       ├──────── RunSlot         limits the runs of a group
 //       ├──────── FailureHandover lets another member of a pool try a job that keeps failing
 //       └──────── SteadyDate, ScheduleLog, ScheduleHealth
-import { aboutSchedule, GraftError, publishedText } from '../base/errors.js';
-import type { Term } from '../base/messages.js';
-import { describe } from '../base/names.js';
-import { shortLine } from '../base/printable.js';
-import type { Clock, Timers } from '../runtime/clock.js';
-import type { Permits } from '../runtime/concurrency.js';
-import { ChildSignal, sleepUnlessAborted, timePassed, untilAborted } from '../runtime/timeouts.js';
-import type { Leadership } from '../runtime/work/leader-task.js';
-import { type ScheduleCommand, withRequests } from './core/request-rules.js';
-import { runsOf } from './core/run-history.js';
-import { activityIntervalMs, mayFinishElsewhere, withActivity, withHandover, withOutcome } from './core/run-rules.js';
-import type { PastRun, RunOutcome, RunStatus, ScheduleLeader, ScheduleRecord, ScheduleStep } from './core/schedule.js';
-import { nextScheduleStep } from './core/schedule-rules.js';
-import { type ScheduleState, stateOf } from './core/schedule-status.js';
-import { type FailureHandover, Tenure } from './failure-handover.js';
-import { type AttemptEnd, attemptJob, type TrackJob } from './job-attempt.js';
-import { closingWrite, type OpenRun, unstartedRun } from './open-run.js';
-import type { ScheduledJob } from './options.js';
-import { RunRequests } from './run-requests.js';
-import { RunSlot } from './run-slot.js';
-import { ScheduleHealth, STORE_BACKOFF } from './schedule-health.js';
-import { ScheduleLog, type ScheduleLogOptions, scheduleTime } from './schedule-log.js';
-import { SteadyDate } from './steady-date.js';
-import { StoredRecord, type StoredRecordOptions } from './stored-record.js';
-import { onUncaughtError } from './uncaught-errors.js';
+import { aboutSchedule, GraftError, publishedText } from '../base/errors.ts';
+import type { Term } from '../base/messages.ts';
+import { describe } from '../base/names.ts';
+import { shortLine } from '../base/printable.ts';
+import type { Clock, Timers } from '../runtime/clock.ts';
+import type { Permits } from '../runtime/concurrency.ts';
+import { ChildSignal, sleepUnlessAborted, timePassed, untilAborted } from '../runtime/timeouts.ts';
+import type { Leadership } from '../runtime/work/leader-task.ts';
+import { type ScheduleCommand, withRequests } from './core/request-rules.ts';
+import { runsOf } from './core/run-history.ts';
+import { activityIntervalMs, mayFinishElsewhere, withActivity, withHandover, withOutcome } from './core/run-rules.ts';
+import type { PastRun, RunOutcome, RunStatus, ScheduleLeader, ScheduleRecord, ScheduleStep } from './core/schedule.ts';
+import { nextScheduleStep } from './core/schedule-rules.ts';
+import { type ScheduleState, stateOf } from './core/schedule-status.ts';
+import { type FailureHandover, Tenure } from './failure-handover.ts';
+import { type AttemptEnd, attemptJob, type TrackJob } from './job-attempt.ts';
+import { closingWrite, type OpenRun, unstartedRun } from './open-run.ts';
+import type { ScheduledJob } from './options.ts';
+import { RunRequests } from './run-requests.ts';
+import { RunSlot } from './run-slot.ts';
+import { ScheduleHealth, STORE_BACKOFF } from './schedule-health.ts';
+import { ScheduleLog, type ScheduleLogOptions, scheduleTime } from './schedule-log.ts';
+import { SteadyDate } from './steady-date.ts';
+import { StoredRecord, type StoredRecordOptions } from './stored-record.ts';
+import { onUncaughtError } from './uncaught-errors.ts';
 
 /** How often the date is checked. Timers do not follow a wall clock that is set, or a machine that is suspended. */
 export const RECHECK_MS = 5_000;

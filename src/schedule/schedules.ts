@@ -1,16 +1,16 @@
-import { aboutSchedule, GraftError } from '../base/errors.js';
-import type { Term } from '../base/messages.js';
-import { isNodeId } from '../base/names.js';
-import { checkOptions, integerIn, invalidOption } from '../base/options.js';
-import { type Clock, calendarMs, type Timers } from '../runtime/clock.js';
-import { untilAborted, type Waiting } from '../runtime/timeouts.js';
-import { EXTRA_DRAIN_MS, type InternalLeadOptions } from '../runtime/work/lead-options.js';
-import type { Leadership, Work } from '../runtime/work/leader-task.js';
-import type { SchedulePolicy, ScheduleStatus } from './core/schedule.js';
-import { type ShardStatus, withGroupsMerged } from './core/schedule-status.js';
-import { readCommand, type TriggerOutcome } from './core/trigger.js';
-import { parseCron, timetableOf } from './cron.js';
-import type { FailureHandover } from './failure-handover.js';
+import { aboutSchedule, GraftError } from '../base/errors.ts';
+import type { Term } from '../base/messages.ts';
+import { isNodeId } from '../base/names.ts';
+import { checkOptions, integerIn, invalidOption } from '../base/options.ts';
+import { type Clock, calendarMs, type Timers } from '../runtime/clock.ts';
+import { untilAborted, type Waiting } from '../runtime/timeouts.ts';
+import { EXTRA_DRAIN_MS, type InternalLeadOptions } from '../runtime/work/lead-options.ts';
+import type { Leadership, Work } from '../runtime/work/leader-task.ts';
+import type { SchedulePolicy, ScheduleStatus } from './core/schedule.ts';
+import { type ShardStatus, withGroupsMerged } from './core/schedule-status.ts';
+import { readCommand, type TriggerOutcome } from './core/trigger.ts';
+import { parseCron, timetableOf } from './cron.ts';
+import type { FailureHandover } from './failure-handover.ts';
 import {
   GROUP_SHARDS,
   type GroupOfSchedules,
@@ -21,8 +21,8 @@ import {
   shardGroupName,
   shardOf,
   splitName,
-} from './group-list.js';
-import type { TrackJob } from './job-attempt.js';
+} from './group-list.ts';
+import type { TrackJob } from './job-attempt.ts';
 import {
   FINISH_MS,
   type InternalScheduleOptions,
@@ -33,11 +33,11 @@ import {
   type ScheduleStore,
   timeToStopMs,
   type WatchedScheduleStore,
-} from './options.js';
-import { statusOutcome, unknownSchedule, upgradeNeeded } from './remote-trigger.js';
-import { ScheduleGroup, type ScheduleGroupDeps } from './schedule-group.js';
-import { ScheduleLog, type ScheduleReporter } from './schedule-log.js';
-import { type RegisteredSchedule, Scheduler } from './scheduler.js';
+} from './options.ts';
+import { statusOutcome, unknownSchedule, upgradeNeeded } from './remote-trigger.ts';
+import { ScheduleGroup, type ScheduleGroupDeps } from './schedule-group.ts';
+import { ScheduleLog, type ScheduleReporter } from './schedule-log.ts';
+import { type RegisteredSchedule, Scheduler } from './scheduler.ts';
 
 /** A member's report lists all its schedules in one NATS message. */
 export const MAX_SCHEDULES = 500;

@@ -1,5 +1,5 @@
-import { type Clock, calendarMs } from '../runtime/clock.js';
-import { type ScheduleLogOptions, scheduleTime } from './schedule-log.js';
+import { type Clock, calendarMs } from '../runtime/clock.ts';
+import { type ScheduleLogOptions, scheduleTime } from './schedule-log.ts';
 
 /** Smaller steps apply at once. They include the hour of a hardware clock that is kept in local time. */
 const LARGE_STEP_MS = 61 * 60_000;

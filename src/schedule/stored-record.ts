@@ -1,11 +1,11 @@
-import { GraftError } from '../base/errors.js';
-import { describe } from '../base/names.js';
-import type { Timers } from '../runtime/clock.js';
-import type { Permits } from '../runtime/concurrency.js';
-import { ChildSignal, sleepUnlessAborted, untilAborted, type Waiting } from '../runtime/timeouts.js';
-import { encodeScheduleRecord, parseScheduleRecord } from './core/record-json.js';
-import type { ScheduleRecord } from './core/schedule.js';
-import { MAX_BYTES, type SizedScheduleStore } from './options.js';
+import { GraftError } from '../base/errors.ts';
+import { describe } from '../base/names.ts';
+import type { Timers } from '../runtime/clock.ts';
+import type { Permits } from '../runtime/concurrency.ts';
+import { ChildSignal, sleepUnlessAborted, untilAborted, type Waiting } from '../runtime/timeouts.ts';
+import { encodeScheduleRecord, parseScheduleRecord } from './core/record-json.ts';
+import type { ScheduleRecord } from './core/schedule.ts';
+import { MAX_BYTES, type SizedScheduleStore } from './options.ts';
 
 const STORE_TIMEOUT_MS = 5_000;
 /** The timeout once leadership is lost. The instance cannot campaign until its work has returned. */

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { readSync, writeSync } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { Worker } from 'node:worker_threads';
-import { GraftError } from '../base/errors.js';
-import type { NativeDatabase, SqliteDriver } from './driver.js';
-import { type PragmaJob, type PragmaOutcome, runPragmas } from './pragma-job.js';
+import { GraftError } from '../base/errors.ts';
+import type { NativeDatabase, SqliteDriver } from './driver.ts';
+import { type PragmaJob, type PragmaOutcome, runPragmas } from './pragma-job.ts';
 
 // Work on whole database files, none of which may block the event loop for long.
 

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { access, constants, type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { GraftError } from '../base/errors.js';
-import type { CommandPosition, DatabaseLocation } from '../replica/machine/persistent/managed-database.js';
-import type { PersistentSnapshot } from '../replica/machine/persistent/persistent-state-machine.js';
-import type { Clock, Timer } from '../runtime/clock.js';
-import { untilAborted } from '../runtime/timeouts.js';
-import { nodeFileSystem } from '../storage/files/node-file-system.js';
+import { GraftError } from '../base/errors.ts';
+import type { CommandPosition, DatabaseLocation } from '../replica/machine/persistent/managed-database.ts';
+import type { PersistentSnapshot } from '../replica/machine/persistent/persistent-state-machine.ts';
+import type { Clock, Timer } from '../runtime/clock.ts';
+import { untilAborted } from '../runtime/timeouts.ts';
+import { nodeFileSystem } from '../storage/files/node-file-system.ts';
 import {
   assertCopyIntact,
   COPY_CHUNK_BYTES,
@@ -17,11 +17,11 @@ import {
   removeWal,
   rewriteWal,
   writeDatabase,
-} from './database-copies.js';
-import type { NativeDatabase, NativeStatement, SqliteDriver } from './driver.js';
-import { SqliteReaders } from './readers.js';
-import { IMPORT_GUIDE } from './sql-text.js';
-import { SqliteWriter } from './writer.js';
+} from './database-copies.ts';
+import type { NativeDatabase, NativeStatement, SqliteDriver } from './driver.ts';
+import { SqliteReaders } from './readers.ts';
+import { IMPORT_GUIDE } from './sql-text.ts';
+import { SqliteWriter } from './writer.ts';
 
 const FILE_NAME = 'state.db';
 const CHECKPOINT_PAGES = 1_000;
@@ -99,8 +99,7 @@ export class DatabaseFolder {
   /** Returns the bookmark. */
   async open(): Promise<string | undefined> {
     const folder = dirname(this.#file);
-    // On a full disk, the asynchronous call of Node.js 20 reports ENOENT.
-    const firstCreated = mkdirSync(folder, { recursive: true, mode: 0o700 }) ?? folder;
+    const firstCreated = (await mkdir(folder, { recursive: true, mode: 0o700 })) ?? folder;
     for (let path = folder; path.length >= firstCreated.length && path !== dirname(path); path = dirname(path)) {
       await syncFolder(dirname(path));
     }

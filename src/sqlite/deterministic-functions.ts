@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { GraftError } from '../base/errors.js';
-import type { Entry } from '../replica/state-machine.js';
-import type { NativeDatabase, SqliteDriver } from './driver.js';
-import { StatementCache } from './statements.js';
+import { GraftError } from '../base/errors.ts';
+import type { Entry } from '../replica/state-machine.ts';
+import type { NativeDatabase, SqliteDriver } from './driver.ts';
+import { StatementCache } from './statements.ts';
 
 /** SQLite's date functions, each with the positions of the arguments that may mean the present. Modifiers follow them. */
 const TIME_ARGUMENTS = {

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { causeText, GraftError } from '../base/errors.js';
+import { causeText, GraftError } from '../base/errors.ts';
 
 // The part of better-sqlite3 that is used here. It is declared locally, so that nobody needs its type package.
 
@@ -50,7 +50,7 @@ const INSTALL_ADVICE = 'npm install better-sqlite3@13, which needs no install sc
 /** @throws GraftError `MISSING_PACKAGE`. */
 export function loadSqliteDriver(specifier: string): SqliteDriver {
   // A bundle would otherwise work until its first large snapshot. One in CommonJS has no `import.meta.url`.
-  const worker = import.meta.url ? new URL('./pragma-worker.js', import.meta.url) : undefined;
+  const worker = import.meta.url ? new URL('./pragma-worker.ts', import.meta.url) : undefined;
   if (worker === undefined || !existsSync(worker)) {
     const text = 'graft-election/sqlite cannot be bundled: mark it as external, and install it beside the bundle';
     throw new GraftError('MISSING_PACKAGE', text);

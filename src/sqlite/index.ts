@@ -4,6 +4,6 @@
  * @packageDocumentation
  */
 
-export { type SqliteOptions, SqliteStateMachine } from './sqlite-state-machine.js';
-export type { SqliteCommand } from './statement-list.js';
-export type { SqliteStatement } from './statements.js';
+export { type SqliteOptions, SqliteStateMachine } from './sqlite-state-machine.ts';
+export type { SqliteCommand } from './statement-list.ts';
+export type { SqliteStatement } from './statements.ts';

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
-import { causeText, GraftError } from '../base/errors.js';
-import type { Migration } from '../replica/machine/persistent/managed-database.js';
-import type { Entry } from '../replica/state-machine.js';
-import { warn } from '../runtime/warnings.js';
-import type { NativeDatabase, SqliteDriver } from './driver.js';
-import { describeStatement, type ScriptStatement, splitScript } from './sql-text.js';
-import type { SqliteWriter } from './writer.js';
+import { causeText, GraftError } from '../base/errors.ts';
+import type { Migration } from '../replica/machine/persistent/managed-database.ts';
+import type { Entry } from '../replica/state-machine.ts';
+import { warn } from '../runtime/warnings.ts';
+import type { NativeDatabase, SqliteDriver } from './driver.ts';
+import { describeStatement, type ScriptStatement, splitScript } from './sql-text.ts';
+import type { SqliteWriter } from './writer.ts';
 
 /** Migration tools wrap their scripts in these. The script as a whole gets their effect. */
 const IMPLIED = /^(BEGIN|COMMIT|END|PRAGMA ((DEFER_)?FOREIGN_KEYS|JOURNAL_MODE)) /;

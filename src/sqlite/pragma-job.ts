@@ -1,4 +1,4 @@
-import type { NativeDatabase, SqliteDriver } from './driver.js';
+import type { NativeDatabase, SqliteDriver } from './driver.ts';
 
 /** Pragmas to run on a connection of their own, on the main thread or in pragma-worker.ts. */
 export interface PragmaJob {

@@ -1,13 +1,13 @@
-import { GraftError } from '../base/errors.js';
-import type { NativeDatabase } from './driver.js';
-import { ONLY_COMMANDS_WRITE, statementRejected } from './sql-text.js';
+import { GraftError } from '../base/errors.ts';
+import type { NativeDatabase } from './driver.ts';
+import { ONLY_COMMANDS_WRITE, statementRejected } from './sql-text.ts';
 import {
   type PreparedSql,
   type SqlExecutor,
   type SqlQuery,
   StatementCache,
   type StatementMethod,
-} from './statements.js';
+} from './statements.ts';
 
 const MAX_ITERATIONS = 64;
 /** An open iteration keeps SQLite from reusing its WAL, so one that was abandoned is ended. */

@@ -1,9 +1,9 @@
-import { causeText, GraftError } from '../base/errors.js';
-import type { Migration } from '../replica/machine/persistent/managed-database.js';
-import type { NativeDatabase, SqliteDriver } from './driver.js';
-import { appliedDigests, scriptDigest } from './migrations.js';
-import { assertReplicable, splitScript, sqlOutline } from './sql-text.js';
-import type { FailedStatement } from './writer.js';
+import { causeText, GraftError } from '../base/errors.ts';
+import type { Migration } from '../replica/machine/persistent/managed-database.ts';
+import type { NativeDatabase, SqliteDriver } from './driver.ts';
+import { appliedDigests, scriptDigest } from './migrations.ts';
+import { assertReplicable, splitScript, sqlOutline } from './sql-text.ts';
+import type { FailedStatement } from './writer.ts';
 
 /** Returns the default of a NOT NULL column, given as `table.column`, and no row for any other. */
 const REQUIRED_COLUMN = `SELECT c.dflt_value FROM sqlite_schema AS t, pragma_table_xinfo(t.name) AS c
@@ -126,6 +126,6 @@ function wrongSchema(cause: unknown, { applied, own }: Readonly<Record<'applied'
       : "Start the release that has the database's migrations";
   const wayOut =
     'But if no release has applied the command, let execute() throw before that statement while the schema does not fit ' +
-    '(docs/guide/sqlite-execute.md#changing-execute)';
+    '(docs/operations/sqlite.md#a-command-that-every-release-rejects)';
   return new GraftError('STATE_MACHINE_FAILED', `${text}. ${advice}. ${wayOut}`, { cause });
 }

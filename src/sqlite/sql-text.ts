@@ -1,4 +1,4 @@
-import { GraftError } from '../base/errors.js';
+import { GraftError } from '../base/errors.ts';
 
 // better-sqlite3 has no authorizer, and a PRAGMA takes effect as soon as it is prepared. So the few statements that cannot
 // be replicated are recognized by their keywords. Everything else is left to SQLite.

@@ -1,24 +1,24 @@
 import { types } from 'node:util';
-import { causeText, GraftError } from '../base/errors.js';
-import { checkOptions, checkValue, type OptionTable, ofType, required } from '../base/options.js';
+import { causeText, GraftError } from '../base/errors.ts';
+import { checkOptions, checkValue, type OptionTable, ofType, required } from '../base/options.ts';
 import {
   type DatabaseOwner,
   isDecodedList,
   isMigration,
   manageDatabase,
-} from '../replica/machine/persistent/managed-database.js';
+} from '../replica/machine/persistent/managed-database.ts';
 import {
   type PersistentSnapshot,
   PersistentStateMachine,
-} from '../replica/machine/persistent/persistent-state-machine.js';
-import { describeRefused, type Entry, isThenable, tagOf } from '../replica/state-machine.js';
-import { DatabaseFolder, databaseClosed, locateDatabase } from './database-folder.js';
-import { loadSqliteDriver, type SqliteDriver } from './driver.js';
-import { createSchema, MigrationList, migrateWithoutLog } from './migrations.js';
-import { SchemaGuard } from './schema-guard.js';
-import { looksLikeList, runStoredList, toStoredList } from './statement-list.js';
-import { type SqlExecutor, type SqliteStatement, StatementHandle } from './statements.js';
-import type { FailedStatement, SqliteWriter } from './writer.js';
+} from '../replica/machine/persistent/persistent-state-machine.ts';
+import { describeRefused, type Entry, isThenable, tagOf } from '../replica/state-machine.ts';
+import { DatabaseFolder, databaseClosed, locateDatabase } from './database-folder.ts';
+import { loadSqliteDriver, type SqliteDriver } from './driver.ts';
+import { createSchema, MigrationList, migrateWithoutLog } from './migrations.ts';
+import { SchemaGuard } from './schema-guard.ts';
+import { looksLikeList, runStoredList, toStoredList } from './statement-list.ts';
+import { type SqlExecutor, type SqliteStatement, StatementHandle } from './statements.ts';
+import type { FailedStatement, SqliteWriter } from './writer.ts';
 
 // Replicated SQLite (docs/internals/sqlite.md). Read on in this order:
 //

@@ -1,9 +1,9 @@
 import { types } from 'node:util';
-import { GraftError } from '../base/errors.js';
-import { isInvalidDate } from '../replica/machine/json-codec.js';
-import { asListResults } from '../replica/machine/persistent/managed-database.js';
-import { describeRefused, tagOf } from '../replica/state-machine.js';
-import type { SqlExecutor } from './statements.js';
+import { GraftError } from '../base/errors.ts';
+import { isInvalidDate } from '../replica/machine/json-codec.ts';
+import { asListResults } from '../replica/machine/persistent/managed-database.ts';
+import { describeRefused, tagOf } from '../replica/state-machine.ts';
+import type { SqlExecutor } from './statements.ts';
 
 /**
  * The default command: one statement followed by its parameters, or a list of statements, which is applied as one transaction

@@ -1,5 +1,5 @@
-import type { NativeDatabase, NativeStatement } from './driver.js';
-import { assertReplicable, needsOwnTransaction, sqlOutline } from './sql-text.js';
+import type { NativeDatabase, NativeStatement } from './driver.ts';
+import { assertReplicable, needsOwnTransaction, sqlOutline } from './sql-text.ts';
 
 /** A statement with the methods of better-sqlite3's. It may be kept: each call runs in the command or read of that moment. */
 export interface SqliteStatement<Row = unknown> {

@@ -1,22 +1,22 @@
-import { GraftError } from '../base/errors.js';
-import type { CommandPosition } from '../replica/machine/persistent/managed-database.js';
-import { describeRefused, type Entry, isThenable } from '../replica/state-machine.js';
-import { DeterministicFunctions } from './deterministic-functions.js';
-import { isLocalFailure, type NativeDatabase, type NativeStatement, type SqliteDriver } from './driver.js';
+import { GraftError } from '../base/errors.ts';
+import type { CommandPosition } from '../replica/machine/persistent/managed-database.ts';
+import { describeRefused, type Entry, isThenable } from '../replica/state-machine.ts';
+import { DeterministicFunctions } from './deterministic-functions.ts';
+import { isLocalFailure, type NativeDatabase, type NativeStatement, type SqliteDriver } from './driver.ts';
 import {
   functionsInDerivedData,
   needsOwnTransaction,
   sqlOutline,
   statementRejected,
   writtenTable,
-} from './sql-text.js';
+} from './sql-text.ts';
 import {
   type PreparedSql,
   type SqlExecutor,
   type SqlQuery,
   StatementCache,
   type StatementMethod,
-} from './statements.js';
+} from './statements.ts';
 
 /** What a command needs beyond a savepoint in the transaction of its batch. */
 export type Isolation = 'ownTransaction' | 'withoutForeignKeys';

@@ -1,4 +1,4 @@
-import { GraftError } from '../base/errors.js';
+import { GraftError } from '../base/errors.ts';
 
 /** A call that a client made, with its start and end. All times come from one clock, in any unit. */
 export interface HistoryOperation {
@@ -204,13 +204,7 @@ export type RegisterOperation = HistoryOperation & { readonly key: string } & (
 export function checkRegisters(
   history: readonly RegisterOperation[],
 ): HistoryViolation<unknown, RegisterOperation> | undefined {
-  const byKey = new Map<string, RegisterOperation[]>();
-  for (const operation of history) {
-    const operations = byKey.get(operation.key) ?? [];
-    operations.push(operation);
-    byKey.set(operation.key, operations);
-  }
-  for (const operations of byKey.values()) {
+  for (const operations of Map.groupBy(history, ({ key }) => key).values()) {
     const violation = checkHistory(operations, REGISTER);
     if (violation !== undefined) return violation;
   }

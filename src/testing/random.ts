@@ -1,5 +1,5 @@
-import { GraftError } from '../base/errors.js';
-import type { Rng } from '../base/random.js';
+import { GraftError } from '../base/errors.ts';
+import type { Rng } from '../base/random.ts';
 
 /**
  * Creates a deterministic random generator (sfc32 of Doty-Humphrey's PractRand, seeded by splitmix32). A test pins its

@@ -13,6 +13,6 @@ export type {
   ModuleDescription,
   NatsDescription,
   RpcDescription,
-} from './between/messages.js';
-export type { ThreadedNodeOptions, ThreadOptions } from './user/options.js';
-export { ThreadedNode } from './user/threaded-node.js';
+} from './between/messages.ts';
+export type { ThreadedNodeOptions, ThreadOptions } from './user/options.ts';
+export { ThreadedNode } from './user/threaded-node.ts';

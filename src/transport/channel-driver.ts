@@ -1,5 +1,5 @@
-import type { GraftError } from '../base/errors.js';
-import type { NodeId } from '../base/names.js';
+import type { GraftError } from '../base/errors.ts';
+import type { NodeId } from '../base/names.ts';
 
 /** The arguments of {@link ChannelDriver.openChannel}. No function in it throws. */
 export interface ChannelContext {

@@ -3,8 +3,8 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
-import { causeText, GraftError } from '../base/errors.js';
-import { printable } from '../base/printable.js';
+import { causeText, GraftError } from '../base/errors.ts';
+import { printable } from '../base/printable.ts';
 
 /** Far more than a system's bundle of CA certificates. */
 const MAX_FILE_BYTES = 4 * 1_048_576;
@@ -18,20 +18,24 @@ export interface NamedText {
 }
 
 /**
- * Reads a text file in UTF-8 or UTF-16, with any line ending.
+ * Reads a text file in UTF-8, with any line ending.
  * @param option the name of the option, for messages.
  * @param path a path, `file://PATH`, or the content itself as `data:;base64,...`, as in contexts of the `nats` CLI.
- * @throws GraftError `DRIVER_FAILED`.
+ * @throws GraftError `DRIVER_FAILED`; `INVALID_OPTION` for UTF-16.
  */
 export async function readCredentialFile(option: string, path: string): Promise<NamedText> {
-  const shown = shownPath(path);
-  const name = shown === undefined ? option : `${option} ${shown}`;
-  return { name, text: cleanText(await readCredentialBytes(option, path)) };
+  const name = nameOf(option, path);
+  return { name, text: cleanText(decode(name, await readCredentialBytes(option, path))) };
 }
 
 /** Like {@link readCredentialFile}, for a password, whose blanks count. Only the final line break is removed. */
 export async function readPasswordFile(option: string, path: string): Promise<string> {
-  return decode(await readCredentialBytes(option, path)).replace(/[\r\n]+$/, '');
+  return decode(nameOf(option, path), await readCredentialBytes(option, path)).replace(/[\r\n]+$/, '');
+}
+
+function nameOf(option: string, path: string): string {
+  const shown = shownPath(path);
+  return shown === undefined ? option : `${option} ${shown}`;
 }
 
 async function readCredentialBytes(option: string, path: string): Promise<Uint8Array> {
@@ -99,8 +103,8 @@ export function secretMistake(secret: unknown): string | undefined {
     : 'begins or ends with a space or a line break, which counts as part of it';
 }
 
-function cleanText(content: Uint8Array | string): string {
-  const lines = (typeof content === 'string' ? content : decode(content)).split(/\r\n?|\n/);
+function cleanText(text: string): string {
+  const lines = text.split(/\r\n?|\n/);
   // `trim` also removes a byte order mark, which joined files have in the middle.
   return `${lines
     .map((line) => line.trim())
@@ -109,16 +113,13 @@ function cleanText(content: Uint8Array | string): string {
 }
 
 /**
- * Detects UTF-16 by its byte order mark or, since these files begin with ASCII, by a zero byte. Invalid UTF-8 is not an
- * error, because a comment may be in any encoding.
+ * UTF-16 would become a wrong secret. It begins with a byte order mark, which has 0xFF, or with ASCII, which has a zero.
+ * Other invalid UTF-8 is not an error, because a comment may be in any encoding.
  */
-function decode(bytes: Uint8Array): string {
-  const [first, second] = bytes;
-  const isBigEndian = (first === 0xfe && second === 0xff) || first === 0;
-  const isLittleEndian = (first === 0xff && second === 0xfe) || second === 0;
-  if (!isBigEndian && !isLittleEndian) return new TextDecoder().decode(bytes);
-  const units = Buffer.from(bytes.subarray(0, bytes.length - (bytes.length % 2)));
-  return new TextDecoder('utf-16le').decode(isBigEndian ? units.swap16() : units);
+function decode(name: string, bytes: Uint8Array): string {
+  if (bytes.subarray(0, 2).some((byte) => byte === 0 || byte === 0xff))
+    throw new GraftError('INVALID_OPTION', `${name} is not UTF-8, and may be UTF-16: save it as UTF-8`);
+  return new TextDecoder().decode(bytes);
 }
 
 export const TLS_PARTS = ['cert', 'key', 'ca'] as const;
@@ -130,9 +131,10 @@ export type TlsPart = (typeof TLS_PARTS)[number];
  */
 export async function readPem(part: TlsPart, file: string | undefined, given: unknown): Promise<NamedText | undefined> {
   if (file !== undefined) return await readCredentialFile(`tls.${part}File`, file);
-  if (typeof given !== 'string' && !ArrayBuffer.isView(given)) return undefined;
-  const content = typeof given === 'string' ? given : new Uint8Array(given.buffer, given.byteOffset, given.byteLength);
-  return { name: `tls.${part}`, text: cleanText(content) };
+  const name = `tls.${part}`;
+  if (typeof given === 'string') return { name, text: cleanText(given) };
+  if (!ArrayBuffer.isView(given)) return undefined;
+  return { name, text: cleanText(decode(name, new Uint8Array(given.buffer, given.byteOffset, given.byteLength))) };
 }
 
 /**

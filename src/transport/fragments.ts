@@ -1,7 +1,7 @@
 // Carries pool messages that exceed the server's `max_payload` in several payloads. A message that fits is sent as it
 // is. The layout is in docs/internals/formats.md.
 import { createHash } from 'node:crypto';
-import type { ChannelDriver } from './channel-driver.js';
+import type { ChannelDriver } from './channel-driver.ts';
 
 /** Neither protobuf nor JSON can start with a zero byte. */
 const MAGIC = Buffer.from('\0GF1');

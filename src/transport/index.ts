@@ -4,7 +4,7 @@
  *
  * @packageDocumentation
  */
-export { GraftError, type GraftErrorCode } from '../base/errors.js';
+export { GraftError, type GraftErrorCode } from '../base/errors.ts';
 export type {
   Heartbeat,
   HeartbeatResponse,
@@ -16,12 +16,12 @@ export type {
   TimeoutNow,
   VoteRequest,
   VoteResponse,
-} from '../base/messages.js';
-export { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../base/names.js';
-export type { AdminReply, DriverContext, DriverPeer, NodeControls, RpcDriver } from '../election/rpc-driver.js';
-export { decodeFrame, decodeMessage, encodeFrame, encodeMessage, MAX_PAYLOAD_BYTES } from '../election/wire/codec.js';
-export type { Channel, ChannelContext, ChannelDriver } from './channel-driver.js';
-export { type ControlPermissions, ControlServer } from './control/control-server.js';
-export type { AdminRequest, Arrival, AskFailure, Inquirer, Question } from './control/inquirer.js';
-export { encodeQuestion, type QuestionBody, type QuestionKind } from './control/protocol.js';
-export type { PeerChannel, PeerChannelDriver, PeerReceiver } from './peer-channel-driver.js';
+} from '../base/messages.ts';
+export { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../base/names.ts';
+export type { AdminReply, DriverContext, DriverPeer, NodeControls, RpcDriver } from '../election/rpc-driver.ts';
+export { decodeFrame, decodeMessage, encodeFrame, encodeMessage, MAX_PAYLOAD_BYTES } from '../election/wire/codec.ts';
+export type { Channel, ChannelContext, ChannelDriver } from './channel-driver.ts';
+export { type ControlPermissions, ControlServer } from './control/control-server.ts';
+export type { AdminRequest, Arrival, AskFailure, Inquirer, Question } from './control/inquirer.ts';
+export { encodeQuestion, type QuestionBody, type QuestionKind } from './control/protocol.ts';
+export type { PeerChannel, PeerChannelDriver, PeerReceiver } from './peer-channel-driver.ts';

@@ -3,7 +3,7 @@
 // `dns.resolve` needs no thread, but it ignores /etc/hosts, search domains and NSS, so it is no substitute.
 import dns, { type LookupAddress } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
-import { TimeLimit } from '../runtime/timeouts.js';
+import { TimeLimit } from '../runtime/timeouts.ts';
 
 /** How long callers wait for a lookup before they get the name's previous result. */
 const REFRESH_TIMEOUT_MS = 250;

@@ -1,4 +1,4 @@
-import type { NodeId } from '../base/names.js';
+import type { NodeId } from '../base/names.ts';
 
 export interface PeerChannel {
   /** The current payload limit in bytes, if there is one. */

@@ -1,7 +1,7 @@
-import { causeText, GraftError } from '../base/errors.js';
-import type { NodeId } from '../base/names.js';
-import type { ChannelContext, ChannelDriver } from './channel-driver.js';
-import type { PeerChannel, PeerChannelDriver } from './peer-channel-driver.js';
+import { causeText, GraftError } from '../base/errors.ts';
+import type { NodeId } from '../base/names.ts';
+import type { ChannelContext, ChannelDriver } from './channel-driver.ts';
+import type { PeerChannel, PeerChannelDriver } from './peer-channel-driver.ts';
 
 export interface Codec<Message> {
   encode(message: Message): Uint8Array;

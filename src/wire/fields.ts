@@ -1,8 +1,8 @@
 // Validates decoded fields. `what` names the message in errors, all of which have the code `MALFORMED_MESSAGE`.
-import { GraftError } from '../base/errors.js';
-import type { Term } from '../base/messages.js';
-import { describe, isNodeId, type NodeId } from '../base/names.js';
-import type { WireInteger } from './protobuf.js';
+import { GraftError } from '../base/errors.ts';
+import type { Term } from '../base/messages.ts';
+import { describe, isNodeId, type NodeId } from '../base/names.ts';
+import type { WireInteger } from './protobuf.ts';
 
 /** The highest priority of a voter (rule 10, heir). */
 const MAX_PRIORITY = 255;

@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs/minimal.js';
-import { GraftError } from '../base/errors.js';
+import { GraftError } from '../base/errors.ts';
 
 /** A uint64: a number if it is a safe integer, otherwise a bigint, so that an error can show the exact value. */
 export type WireInteger = number | bigint;

@@ -1,7 +1,7 @@
 // The layers of src/ (docs/internals/architecture.md): no import runs upward or sideways, and there are no cycles.
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { readSource, readSources, type SourceFile } from './source-file.js';
+import { readSource, readSources, type SourceFile } from './source-file.ts';
 
 const CONTROL = ['runtime', 'schedule', 'transport'];
 const SHARED = [...CONTROL, 'wire', 'storage'];
@@ -84,7 +84,7 @@ function layerOf(path: string): string | undefined {
 }
 
 function importsOf({ imports }: SourceFile): readonly string[] {
-  return imports.filter(({ target }) => target.startsWith('src/')).map(({ target }) => target.replace(/\.js$/, '.ts'));
+  return imports.map(({ target }) => target).filter((target) => target.startsWith('src/'));
 }
 
 function isAbove(path: string, layer: string): boolean {
@@ -161,50 +161,50 @@ test('there are no import cycles', () => {
 
 describe('the check finds', () => {
   test.each([
-    ['src/base/a.ts', '../schedule/core/schedule.js'],
-    ['src/runtime/a.ts', '../election/node/node.js'],
-    ['src/storage/a.ts', '../transport/a.js'],
-    ['src/schedule/a.ts', '../election/node/node.js'],
-    ['src/election/core/a.ts', '../storage/a.js'],
-    ['src/election/core/a.ts', '../../replica/core/membership/seats.js'],
-    ['src/election/node/a.ts', '../../transport/nats/nats-link.js'],
-    ['src/election/node/a.ts', '../../pool/member/pool.js'],
-    ['src/election/node/a.ts', '../../map/calls/map-calls.js'],
-    ['src/election/node/a.ts', '../../host/replica-host.js'],
-    ['src/election/node/a.ts', '../../testing/index.js'],
-    ['src/transport/a.ts', '../storage/a.js'],
-    ['src/transport/a.ts', '../election/node/node.js'],
-    ['src/transport/nats/a.ts', '../../pool/wire/codec.js'],
-    ['src/pool/core/a.ts', '../../election/core/elector.js'],
-    ['src/pool/member/a.ts', '../../replica/storage/segmented-log.js'],
-    ['src/replica/wire/a.ts', '../../pool/wire/codec.js'],
-    ['src/replica/core/replication/a.ts', '../raft/raft-group.js'],
-    ['src/replica/replica.ts', '../map/replicated-map.js'],
-    ['src/replica/replica.ts', '../host/core/host-core.js'],
-    ['src/map/a.ts', '../replica/index.js'],
-    ['src/map/calls/a.ts', '../commands.js'],
-    ['src/index.ts', './replica/storage/segmented-log.js'],
-    ['src/replica/log/a.ts', '../machine/apply-queue.js'],
-    ['src/replica/requests/a.ts', '../replica-shell.js'],
-    ['src/replica/a.ts', '../base/errors.js'],
-    ['src/host/core/covers/a.ts', '../host-core.js'],
-    ['src/host/links/a.ts', '../local/group-run.js'],
-    ['src/client/a.ts', '../cli/main.js'],
-    ['src/client/a.ts', '../kv/server/kv-server.js'],
-    ['src/kv/protocol/a.ts', '../client/kv-client.js'],
-    ['src/kv/client/a.ts', '../server/kv-error.js'],
-    ['src/kv/client/a.ts', '../../map/commands.js'],
-    ['src/kv/server/a.ts', '../client/kv-tls.js'],
-    ['src/kv/server/a.ts', '../../cli/exit.js'],
-    ['src/index.ts', './thread/index.js'],
-    ['src/helpers/a.ts', '../base/errors.js'],
+    ['src/base/a.ts', '../schedule/core/schedule.ts'],
+    ['src/runtime/a.ts', '../election/node/node.ts'],
+    ['src/storage/a.ts', '../transport/a.ts'],
+    ['src/schedule/a.ts', '../election/node/node.ts'],
+    ['src/election/core/a.ts', '../storage/a.ts'],
+    ['src/election/core/a.ts', '../../replica/core/membership/seats.ts'],
+    ['src/election/node/a.ts', '../../transport/nats/nats-link.ts'],
+    ['src/election/node/a.ts', '../../pool/member/pool.ts'],
+    ['src/election/node/a.ts', '../../map/calls/map-calls.ts'],
+    ['src/election/node/a.ts', '../../host/replica-host.ts'],
+    ['src/election/node/a.ts', '../../testing/index.ts'],
+    ['src/transport/a.ts', '../storage/a.ts'],
+    ['src/transport/a.ts', '../election/node/node.ts'],
+    ['src/transport/nats/a.ts', '../../pool/wire/codec.ts'],
+    ['src/pool/core/a.ts', '../../election/core/elector.ts'],
+    ['src/pool/member/a.ts', '../../replica/storage/segmented-log.ts'],
+    ['src/replica/wire/a.ts', '../../pool/wire/codec.ts'],
+    ['src/replica/core/replication/a.ts', '../raft/raft-group.ts'],
+    ['src/replica/replica.ts', '../map/replicated-map.ts'],
+    ['src/replica/replica.ts', '../host/core/host-core.ts'],
+    ['src/map/a.ts', '../replica/index.ts'],
+    ['src/map/calls/a.ts', '../commands.ts'],
+    ['src/index.ts', './replica/storage/segmented-log.ts'],
+    ['src/replica/log/a.ts', '../machine/apply-queue.ts'],
+    ['src/replica/requests/a.ts', '../replica-shell.ts'],
+    ['src/replica/a.ts', '../base/errors.ts'],
+    ['src/host/core/covers/a.ts', '../host-core.ts'],
+    ['src/host/links/a.ts', '../local/group-run.ts'],
+    ['src/client/a.ts', '../cli/main.ts'],
+    ['src/client/a.ts', '../kv/server/kv-server.ts'],
+    ['src/kv/protocol/a.ts', '../client/kv-client.ts'],
+    ['src/kv/client/a.ts', '../server/kv-error.ts'],
+    ['src/kv/client/a.ts', '../../map/commands.ts'],
+    ['src/kv/server/a.ts', '../client/kv-tls.ts'],
+    ['src/kv/server/a.ts', '../../cli/exit.ts'],
+    ['src/index.ts', './thread/index.ts'],
+    ['src/helpers/a.ts', '../base/errors.ts'],
   ])('%s importing %s', (path, target) => {
     expect(forbiddenImports(readSource(path, `import type { A } from '${target}';`))).toHaveLength(1);
   });
 
   test('a cycle through a type, and none in a diamond', () => {
     const file = (name: string, ...targets: string[]) =>
-      readSource(`src/${name}.ts`, targets.map((target) => `import type { A } from './${target}.js';`).join('\n'));
+      readSource(`src/${name}.ts`, targets.map((target) => `import type { A } from './${target}.ts';`).join('\n'));
     expect(cycles([file('a', 'b'), file('b', 'c'), file('c', 'b')])).toEqual(['src/b.ts -> src/c.ts -> src/b.ts']);
     expect(cycles([file('a', 'b', 'c'), file('b', 'd'), file('c', 'd'), file('d')])).toEqual([]);
   });

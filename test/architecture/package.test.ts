@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { VERSION } from '../../src/version.js';
+import { VERSION } from '../../src/version.ts';
 
 function readJson(name: string) {
   return JSON.parse(readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8'));

@@ -1,7 +1,7 @@
 // What the files of src/ may use, beyond the layers of layers.test.ts (docs/internals/architecture.md).
 import { describe, expect, test } from 'vitest';
-import { RULES } from './rules.js';
-import { declaredExports, mentions, readSource, readSources } from './source-file.js';
+import { RULES } from './rules.ts';
+import { declaredExports, mentions, readSource, readSources } from './source-file.ts';
 
 const files = readSources();
 
@@ -43,15 +43,15 @@ describe('what the checks see', () => {
 
   test('is every form of import, with the names taken', () => {
     const text = [
-      "import a, { b as c, type D } from './x.js';",
-      "export { e } from '../y.js';",
+      "import a, { b as c, type D } from './x.ts';",
+      "export { e } from '../y.ts';",
       "export * from 'p';",
       "import 'q';",
       "const r = import('r');",
     ].join('\n');
     expect(readSource('src/election/a.ts', text).imports).toEqual([
-      { target: 'src/election/x.js', names: ['a', 'b', 'D'] },
-      { target: 'src/y.js', names: ['e'] },
+      { target: 'src/election/x.ts', names: ['a', 'b', 'D'] },
+      { target: 'src/y.ts', names: ['e'] },
       { target: 'p', names: [] },
       { target: 'q', names: [] },
       { target: 'r', names: [] },

@@ -1,5 +1,5 @@
-import { type Import, mentions, type SourceFile } from './source-file.js';
-import { moduleVariables, mutableConstants, mutableStatics, unusedResults } from './statements.js';
+import { type Import, mentions, type SourceFile } from './source-file.ts';
+import { moduleVariables, mutableConstants, mutableStatics, unusedResults } from './statements.ts';
 
 export interface Rule {
   readonly claim: string;
@@ -40,7 +40,7 @@ const IMPORTS_OF_CLIENTS: ReadonlyMap<string, readonly string[]> = new Map([
   ['src/schedule/skipped-hour.ts', ['croner']],
 ]);
 
-const SERVED_WITH_THE_PAGE = ['src/cli/text/time-text.js', 'src/cli/dashboard/page-protocol.js'];
+const BUNDLED_WITH_THE_PAGE = ['src/cli/text/time-text.ts', 'src/cli/dashboard/page-protocol.ts'];
 
 const GLOBAL_TIMER_USERS = ['systemClock', 'TimeLimit', 'Attempt', 'pause', 'setImmediate', 'queueMicrotask'];
 
@@ -84,8 +84,8 @@ export const RULES: readonly Rule[] = [
       ...IMPURE.map((word) => ({ path: 'src/replica/core/raft/a.ts', text: `const x = ${word};` })),
       { path: 'src/base/a.ts', text: "import { hrtime } from 'node:process';" },
       { path: 'src/pool/core/a.ts', text: "export * from 'eventemitter3';" },
-      { path: 'src/schedule/core/a.ts', text: "import { systemClock } from '../../runtime/clock.js';" },
-      { path: 'src/host/core/a.ts', text: "import { Replica } from '../../replica/replica.js';" },
+      { path: 'src/schedule/core/a.ts', text: "import { systemClock } from '../../runtime/clock.ts';" },
+      { path: 'src/host/core/a.ts', text: "import { Replica } from '../../replica/replica.ts';" },
     ],
     innocent: {
       path: 'src/election/core/a.ts',
@@ -96,25 +96,25 @@ export const RULES: readonly Rule[] = [
     claim: 'the Replicator, the membership and the rules of hosts know only the voters of an election',
     binds: (path) => /^src\/(?:replica\/core\/(?:replication|membership)|host\/core(?!\/covers))\//.test(path),
     breaches: (file) =>
-      importing(file, ({ target }) => /^src\/election\/(?!core\/(?:electorate|seats)\.js)/.test(target)),
+      importing(file, ({ target }) => /^src\/election\/(?!core\/(?:electorate|seats)\.ts)/.test(target)),
     mutants: [
       {
         path: 'src/replica/core/replication/a.ts',
-        text: "import { Elector } from '../../../election/core/elector.js';",
+        text: "import { Elector } from '../../../election/core/elector.ts';",
       },
     ],
-    innocent: { path: 'src/host/core/a.ts', text: "import type { StorageId } from '../../election/core/seats.js';" },
+    innocent: { path: 'src/host/core/a.ts', text: "import type { StorageId } from '../../election/core/seats.ts';" },
   },
   {
     claim: "the cores of a host know only a replica's membership",
     binds: inFolder('src/host/core'),
     breaches: (file) => importing(file, ({ target }) => /^src\/replica\/(?!core\/membership\/)/.test(target)),
     mutants: [
-      { path: 'src/host/core/a.ts', text: "import { RaftGroup } from '../../replica/core/raft/raft-group.js';" },
+      { path: 'src/host/core/a.ts', text: "import { RaftGroup } from '../../replica/core/raft/raft-group.ts';" },
     ],
     innocent: {
       path: 'src/host/core/a.ts',
-      text: "import { rosterOf } from '../../replica/core/membership/roster.js';",
+      text: "import { rosterOf } from '../../replica/core/membership/roster.ts';",
     },
   },
   {
@@ -123,13 +123,13 @@ export const RULES: readonly Rule[] = [
     breaches: (file) =>
       importing(file, ({ target }) => target.startsWith('src/') && !isPure(target) && !isCodec(target)),
     mutants: [
-      { path: 'src/pool/wire/a.ts', text: "import { systemClock } from '../../runtime/clock.js';" },
+      { path: 'src/pool/wire/a.ts', text: "import { systemClock } from '../../runtime/clock.ts';" },
       {
         path: 'src/replica/wire/a.ts',
-        text: "import { nodeFileSystem } from '../../storage/files/node-file-system.js';",
+        text: "import { nodeFileSystem } from '../../storage/files/node-file-system.ts';",
       },
     ],
-    innocent: { path: 'src/pool/wire/a.ts', text: "import { refuse } from '../../wire/fields.js';" },
+    innocent: { path: 'src/pool/wire/a.ts', text: "import { refuse } from '../../wire/fields.ts';" },
   },
   {
     claim: 'storage imports only pure code, codecs and other storage',
@@ -140,17 +140,17 @@ export const RULES: readonly Rule[] = [
         ({ target }) => target.startsWith('src/') && ![isPure, isCodec, isStorage].some((is) => is(target)),
       ),
     mutants: [
-      { path: 'src/election/storage/a.ts', text: "import { systemClock } from '../../runtime/clock.js';" },
-      { path: 'src/host/storage/a.ts', text: "import { Replica } from '../../replica/replica.js';" },
+      { path: 'src/election/storage/a.ts', text: "import { systemClock } from '../../runtime/clock.ts';" },
+      { path: 'src/host/storage/a.ts', text: "import { Replica } from '../../replica/replica.ts';" },
     ],
-    innocent: { path: 'src/host/storage/a.ts', text: "import { decode } from '../../replica/wire/codec.js';" },
+    innocent: { path: 'src/host/storage/a.ts', text: "import { decode } from '../../replica/wire/codec.ts';" },
   },
   {
     claim: 'only the host imports its rules',
     binds: (path) => inSource(path) && !inFolder('src/host')(path),
     breaches: (file) => importing(file, ({ target }) => /^src\/host\/core\/(?!covers\/)/.test(target)),
-    mutants: [{ path: 'src/cli/a.ts', text: "import { HostCore } from '../host/core/host-core.js';" }],
-    innocent: { path: 'src/cli/a.ts', text: "import { ReplicaHost } from '../host/replica-host.js';" },
+    mutants: [{ path: 'src/cli/a.ts', text: "import { HostCore } from '../host/core/host-core.ts';" }],
+    innocent: { path: 'src/cli/a.ts', text: "import { ReplicaHost } from '../host/replica-host.ts';" },
   },
   {
     claim: 'codecs, storage, transports and the client use the types of the cores, and never run a core',
@@ -159,9 +159,9 @@ export const RULES: readonly Rule[] = [
     breaches: (file) => importing(file, ({ names }) => names.some((name) => CORE_CLASSES.includes(name))),
     mutants: CORE_CLASSES.map((name) => ({
       path: 'src/storage/a.ts',
-      text: `import { ${name} } from '../replica/core/a.js';`,
+      text: `import { ${name} } from '../replica/core/a.ts';`,
     })),
-    innocent: { path: 'src/storage/a.ts', text: "import type { LogEntry } from '../replica/core/replication/a.js';" },
+    innocent: { path: 'src/storage/a.ts', text: "import type { LogEntry } from '../replica/core/replication/a.ts';" },
   },
   {
     claim: 'a member of a pool has no disk: it imports no files, storage or voter',
@@ -170,7 +170,7 @@ export const RULES: readonly Rule[] = [
       importing(file, ({ target }) => /^(?:node:)?fs\b|^src\/(?:storage|pool\/(?:storage|voter))\//.test(target)),
     mutants: [
       { path: 'src/pool/member/a.ts', text: "import { writeFile } from 'node:fs/promises';" },
-      { path: 'src/pool/member/a.ts', text: "import { Journal } from '../storage/journal.js';" },
+      { path: 'src/pool/member/a.ts', text: "import { Journal } from '../storage/journal.ts';" },
     ],
     innocent: { path: 'src/pool/member/a.ts', text: "import { hostname } from 'node:os';" },
   },
@@ -178,8 +178,8 @@ export const RULES: readonly Rule[] = [
     claim: 'src/client and src/kv/client import no particular transport',
     binds: (path) => inFolder('src/client')(path) || inFolder('src/kv/client')(path),
     breaches: (file) => importing(file, ({ target }) => /^src\/transport\/(?:nats|http|grpc)\//.test(target)),
-    mutants: [{ path: 'src/client/a.ts', text: "import { NatsInquirer } from '../transport/nats/nats-inquirer.js';" }],
-    innocent: { path: 'src/client/a.ts', text: "import type { Inquirer } from '../transport/control.js';" },
+    mutants: [{ path: 'src/client/a.ts', text: "import { NatsInquirer } from '../transport/nats/nats-inquirer.ts';" }],
+    innocent: { path: 'src/client/a.ts', text: "import type { Inquirer } from '../transport/control.ts';" },
   },
   {
     claim: 'KvClient takes its timers from kv-clock.ts, so that no call hangs under fake timers',
@@ -199,34 +199,33 @@ export const RULES: readonly Rule[] = [
           !/^src\/|^node:diagnostics_channel$/.test(target),
       ),
     mutants: [
-      { path: 'src/metrics/a.ts', text: "import { Node } from '../election/node/node.js';" },
+      { path: 'src/metrics/a.ts', text: "import { Node } from '../election/node/node.ts';" },
       { path: 'src/metrics/a.ts', text: "import { monitorEventLoopDelay } from 'node:perf_hooks';" },
     ],
-    innocent: { path: 'src/metrics/a.ts', text: "import type { NodeStatus } from '../election/node/status.js';" },
+    innocent: { path: 'src/metrics/a.ts', text: "import type { NodeStatus } from '../election/node/status.ts';" },
   },
   {
-    claim:
-      'the page of graft dashboard imports itself and what its server serves with it: a browser finds nothing else',
+    claim: 'the page of graft dashboard imports only itself and the modules that are written for browsers too',
     binds: inFolder('src/cli/dashboard/page'),
     breaches: (file) =>
       importing(
         file,
-        ({ target }) => !target.startsWith('src/cli/dashboard/page/') && !SERVED_WITH_THE_PAGE.includes(target),
+        ({ target }) => !target.startsWith('src/cli/dashboard/page/') && !BUNDLED_WITH_THE_PAGE.includes(target),
       ),
     mutants: [
-      { path: 'src/cli/dashboard/page/a.ts', text: "import { pause } from '../../../transport/time-limit.js';" },
+      { path: 'src/cli/dashboard/page/a.ts', text: "import { pause } from '../../../transport/time-limit.ts';" },
       { path: 'src/cli/dashboard/page/a.ts', text: "import { once } from 'node:events';" },
     ],
-    innocent: { path: 'src/cli/dashboard/page/a.ts', text: "import { elapsed } from '../../text/time-text.js';" },
+    innocent: { path: 'src/cli/dashboard/page/a.ts', text: "import { elapsed } from '../../text/time-text.ts';" },
   },
   {
     claim: 'nothing that users run imports src/testing',
     binds: isLibrary,
     breaches: (file) => importing(file, ({ target }) => target.startsWith('src/testing/')),
     mutants: [
-      { path: 'src/election/a.ts', text: "import { SimulatedClock } from '../testing/clock/simulated-clock.js';" },
+      { path: 'src/election/a.ts', text: "import { SimulatedClock } from '../testing/clock/simulated-clock.ts';" },
     ],
-    innocent: { path: 'src/election/a.ts', text: "import type { Clock } from './loop/clock.js';" },
+    innocent: { path: 'src/election/a.ts', text: "import type { Clock } from './loop/clock.ts';" },
   },
   {
     claim:
@@ -244,7 +243,7 @@ export const RULES: readonly Rule[] = [
       { path: 'src/metrics/a.ts', text: "import type { Registry } from 'prom-client';" },
       { path: 'src/election/a.ts', text: "import type { Logger } from 'pino';" },
       { path: 'src/wire/a.ts', text: "import protobuf from 'protobufjs';" },
-      { path: 'src/election/a.ts', text: "import { harm } from '../../test/harm.js';" },
+      { path: 'src/election/a.ts', text: "import { harm } from '../../test/harm.ts';" },
     ],
     innocent: { path: 'src/transport/nats/a.ts', text: "const names = ['nats']; await import(name);" },
   },
@@ -270,17 +269,17 @@ export const RULES: readonly Rule[] = [
     breaches: (file) =>
       importing(file, ({ target }) => target.startsWith(isUserSide(file) ? 'src/thread/worker/' : 'src/thread/user/')),
     mutants: [
-      { path: 'src/thread/user/a.ts', text: "import { Resident } from '../worker/resident.js';" },
-      { path: 'src/thread/worker/a.ts', text: "import type { MainThreadSide } from '../user/main-thread-side.js';" },
+      { path: 'src/thread/user/a.ts', text: "import { Resident } from '../worker/resident.ts';" },
+      { path: 'src/thread/worker/a.ts', text: "import type { MainThreadSide } from '../user/main-thread-side.ts';" },
     ],
-    innocent: { path: 'src/thread/user/a.ts', text: "new URL('../worker/main.js', import.meta.url);" },
+    innocent: { path: 'src/thread/user/a.ts', text: "new URL('../worker/main.ts', import.meta.url);" },
   },
   {
     claim: 'src/thread/between knows neither side',
     binds: inFolder('src/thread/between'),
     breaches: (file) => importing(file, ({ target }) => /^src\/thread\/(?:user|worker)\//.test(target)),
-    mutants: [{ path: 'src/thread/between/a.ts', text: "import { Pulse } from '../user/pulse.js';" }],
-    innocent: { path: 'src/thread/between/a.ts', text: "import { Board } from './board.js';" },
+    mutants: [{ path: 'src/thread/between/a.ts', text: "import { Pulse } from '../user/pulse.ts';" }],
+    innocent: { path: 'src/thread/between/a.ts', text: "import { Board } from './board.ts';" },
   },
   {
     claim: 'the library asks isError(), not instanceof: in Jest, what Node throws is no Error of the code under test',

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { type Token, tokenize } from './tokens.js';
+import { type Token, tokenize } from './tokens.ts';
 
 export interface SourceFile {
   /** From the project's folder: `src/election/node/node.ts`. */
@@ -10,7 +10,7 @@ export interface SourceFile {
 }
 
 export interface Import {
-  /** As a path from the project's folder where it is relative, with `.js`: `src/election/node/node.js`; else as written. */
+  /** As a path from the project's folder where it is relative, such as `src/election/node/node.ts`; else as written. */
   readonly target: string;
   /** The names taken, before any `as`; empty for `import 'x'`, `import('x')` and `* as x`. */
   readonly names: readonly string[];

@@ -1,5 +1,5 @@
 // Finds the statements and declarations that rules.ts forbids.
-import type { Token } from './tokens.js';
+import type { Token } from './tokens.ts';
 
 const PURE_BUILT_IN =
   /^(?:new [\w.]+|(?:de|en)codeURI\w*|String|Number|BigInt|RegExp|atob|btoa|structuredClone|(?:JSON|Array|Intl)\.\w+)$/;

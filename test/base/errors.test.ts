@@ -1,9 +1,9 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
-import { causeText, fullCauseText, GraftError, isError } from '../../src/base/errors.js';
+import { causeText, fullCauseText, GraftError, isError } from '../../src/base/errors.ts';
 
 test('instanceof knows a GraftError of a second copy of the library, and no other error', async () => {
-  const copy = await import('../../src/base/errors.js?copy');
+  const copy = await import('../../src/base/errors.ts?copy');
   expect(copy.GraftError).not.toBe(GraftError);
   expect(new copy.GraftError('NOT_LEADER', 'it follows')).toBeInstanceOf(GraftError);
   expect(Object.assign(new Error('gone'), { code: 'NOT_LEADER' })).not.toBeInstanceOf(GraftError);

@@ -1,11 +1,11 @@
 // Rule 8; diss. 6.4.1.
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { leaseDurationMs, SentRounds } from '../../src/base/lease.js';
-import { parseNodeId } from '../../src/base/names.js';
-import { LeaderState } from '../../src/election/core/leader-state.js';
-import { settle } from '../../src/election/core/options.js';
-import { heartbeatResponse } from '../election/core/electors.js';
+import { leaseDurationMs, SentRounds } from '../../src/base/lease.ts';
+import { parseNodeId } from '../../src/base/names.ts';
+import { LeaderState } from '../../src/election/core/leader-state.ts';
+import { settle } from '../../src/election/core/options.ts';
+import { heartbeatResponse } from '../election/core/electors.ts';
 
 describe('leaseDurationMs', () => {
   test('by default is a little over 452 ms', () => {

@@ -1,6 +1,6 @@
 // What may be an id, and what stands in an error message, and so in a log or on a terminal, though it came from the wire.
 import { expect, describe as suite, test } from 'vitest';
-import { describe, isNodeId } from '../../src/base/names.js';
+import { describe, isNodeId } from '../../src/base/names.ts';
 
 suite('a value in a message', () => {
   test('is quoted, and cut', () => {

@@ -9,7 +9,7 @@ import {
   orNull,
   required,
   withMethods,
-} from '../../src/base/options.js';
+} from '../../src/base/options.ts';
 
 const GROUP: OptionGroup = {
   call: 'start',

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { sanitizeRemoteText, shortLine } from '../../src/base/printable.js';
+import { sanitizeRemoteText, shortLine } from '../../src/base/printable.ts';
 
 test('remote text is bounded and printable, and relaying it changes nothing more', async () => {
   const unit = fc.constantFrom('a', ' ', '\n', '\u001b', '\u202e', '\u2028', '\u{e0001}', '😀', '\ud83d');

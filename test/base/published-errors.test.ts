@@ -2,13 +2,13 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { GraftError, publishedText } from '../../src/base/errors.js';
-import { VoterClient } from '../../src/pool/client/pool-client.js';
-import { parsePoolName } from '../../src/pool/core/ids.js';
-import { NodeClock } from '../../src/testing/clock/node-clock.js';
-import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
-import { PoolSim } from '../pool/pool-sim.js';
-import { Stage } from '../schedule/stage.js';
+import { GraftError, publishedText } from '../../src/base/errors.ts';
+import { VoterClient } from '../../src/pool/client/pool-client.ts';
+import { parsePoolName } from '../../src/pool/core/ids.ts';
+import { NodeClock } from '../../src/testing/clock/node-clock.ts';
+import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.ts';
+import { PoolSim } from '../pool/pool-sim.ts';
+import { Stage } from '../schedule/stage.ts';
 
 const PASSWORD = 'made-up-123';
 const failure = await promisify(execFile)('false', [`--password=${PASSWORD}`]).catch((error: Error) => error);
@@ -63,4 +63,48 @@ test('the command line of leader work is reported locally, and does not reach th
   await sim.clock.advance(10);
   expect((await querying).problems).toMatchObject([{ lastFailure: { error: PUBLISHED } }]);
   expect(errors[0]?.message).toContain(PASSWORD);
+});
+
+test.each([
+  'S3 upload failed because the bucket is full',
+  "Couldn't reach the mail server",
+  'The report can’t be sent, since EC2 isn’t available.',
+  "PostgreSQL doesn't accept connections",
+  'MongoDB is read-only, try again later',
+  'RabbitMQ has closed the channel',
+  'We were rate-limited by GitHub',
+  'OAuth login failed with a non-retryable error',
+  'disk I/O error',
+])('the ordinary words of %j are published', (message) => {
+  expect(publishedText(new Error(message))).toBe(message);
+});
+
+test.each([
+  ['S3 upload of invoices/ann-smith.pdf failed', 'S3 upload of ...'],
+  ['Login failed; swordfish', 'Login ...'],
+  ['Wrong answer? Fluffy', 'Wrong ...'],
+  ['S3 rejected AKIAIOSFODNN7EXAMPLE', 'S3 rejected ...'],
+  ['S3 secret swordfish was rejected', 'S3 secret ...'],
+  ["Couldn't connect to postgres://app:swordfish@db/orders", "Couldn't connect to ..."],
+  ["Couldn't log in with password swordfish", "Couldn't log in with password ..."],
+  ["Couldn't run: mysql -p swordfish", "Couldn't run: ..."],
+  ["Can't charge 4242424242424242", "Can't charge ..."],
+  ["Can't find 'swordfish'", "Can't find ..."],
+  ["Can't call +1 555 010 012", "Can't call ..."],
+  ["Can't mail ann@example.com for Ann Smith", "Can't mail ..."],
+  ["O'Brien has no account", '...'],
+  ["Ann's order is late", '...'],
+  ['MySQL refused hunter2', 'MySQL refused ...'],
+  ['MySQL refused Hunter2', 'MySQL refused ...'],
+  ['MySQL refused SwordFish', 'MySQL refused ...'],
+  ['MySQL refused Swordfish!', 'MySQL refused ...'],
+  ['MySQL refused correct-horse', 'MySQL refused ...'],
+  ['OAuth token abcdef has expired', 'OAuth token ...'],
+  ['GitHub refused ghp_madeup123', 'GitHub refused ...'],
+  ['OpenAI refused sk-madeup', 'OpenAI refused ...'],
+  ['order AB123 is unpaid', 'order ...'],
+  ['TypeError: swordfish is not a function', 'TypeError: ...'],
+  ['/usr/bin/login swordfish has failed', '...'],
+])('%j is published only up to its first value', (message, text) => {
+  expect(publishedText(new Error(message))).toBe(text);
 });

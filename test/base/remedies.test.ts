@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { expect, test } from 'vitest';
-import { GraftError } from '../../src/base/errors.js';
-import { advise, diagnose, diagnosisOf } from '../../src/base/remedies.js';
+import { GraftError } from '../../src/base/errors.ts';
+import { advise, diagnose, diagnosisOf } from '../../src/base/remedies.ts';
 
 const corrupt = diagnose('LOG_CORRUPT', { text: 'the log is corrupt', remedy: 'replaceData' });
 

@@ -1,13 +1,12 @@
 // Every benchmark still runs. Their figures are judged by `npm run bench`, on a quiet machine, and by no test.
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
-import { bench } from './bench-process.js';
+import { describe, expect, test } from 'vitest';
+import { fileDirectory } from '../support/temporary-files.ts';
+import { bench } from './bench-process.ts';
 
 const names = (await bench('--list')).said.split('\n').flatMap((line) => /^\S+/.exec(line)?.[0] ?? []);
-const folder = await mkdtemp(join(tmpdir(), 'graft-bench-test-'));
-afterAll(() => rm(folder, { recursive: true }));
+const folder = fileDirectory();
 
 // Two runs at a time, since most benchmarks wait more than they compute.
 describe.each([0, 1])('npm run bench, half %i', (half) => {

@@ -1,22 +1,16 @@
-// What is recorded with a result, and where it is kept. command-line.test.ts shows that a real run does so.
+// What is recorded with a result, and where it is kept. command-line.live.full.test.ts shows that a real run does so.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { machine } from '../../bench/machine.mjs';
 import { setUp } from '../../bench/report.mjs';
 import { defaultFiles, saveRun } from '../../bench/results.mjs';
 import { etcd3Version, goVersions, recordVersions, withVersions } from '../../bench/versions.mjs';
-
-function temporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'graft-bench-test-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  return folder;
-}
+import { scratchDirectory } from '../support/temporary-files.ts';
 
 test('the source is described by its release, its commit, and whether it differs from that commit', () => {
-  const cwd = temporaryFolder();
+  const cwd = scratchDirectory();
   const settings = ['user.name=test', 'user.email=test@example.com', 'commit.gpgsign=false'].flatMap((each) => [
     '-c',
     each,
@@ -66,7 +60,7 @@ test('etcd3 has a version only if a figure was measured beside it', () => {
 });
 
 test('a later run replaces latest.json, and keeps the file of an earlier run of the same benchmark', () => {
-  const folder = temporaryFolder();
+  const folder = scratchDirectory();
   const [first, latest] = defaultFiles(folder, ['kv', 'node'], new Date('2026-01-02T03:04:05Z'));
   const later = defaultFiles(folder, ['kv', 'node'], new Date('2026-01-02T03:04:06Z'));
   saveRun([first, latest], { seed: 1 });

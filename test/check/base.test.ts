@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
-import { scratchDirectory } from '../storage/scratch.js';
+import { scratchDirectory } from '../support/temporary-files.ts';
 
 test('without history in common with main, as in a shallow clone, the check asks for a base', async () => {
-  const cwd = await scratchDirectory();
+  const cwd = scratchDirectory();
   const env = { PATH: process.env['PATH'], GIT_DIR: join(cwd, '.git'), GIT_WORK_TREE: cwd };
   const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.invalid'];
   const git = (...args) => execFileSync('git', [...author, ...args], { cwd, env, stdio: 'pipe' });

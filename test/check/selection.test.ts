@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { selectTests } from '../../scripts/check/selection.mjs';
 
 const CLIENT = 'test/kv/client/processes.long.test.ts';
-const SERVER = 'test/kv/server/tokens.test.ts';
+const SERVER = 'test/kv/server/tokens.live.full.test.ts';
 const NODE = 'test/election/node/close.test.ts';
-const BELOW_NODE = 'test/election/node/go-graft/nats.test.ts';
+const BELOW_NODE = 'test/election/node/go-graft/nats.live.test.ts';
 const TESTS = [CLIENT, SERVER, NODE, BELOW_NODE, 'test/nodes/similar-name.test.ts'];
 
 test.each([

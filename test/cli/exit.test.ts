@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { GraftError, type GraftErrorCode } from '../../src/base/errors.js';
-import { EXIT, exitCodeOf } from '../../src/cli/exit.js';
+import { GraftError, type GraftErrorCode } from '../../src/base/errors.ts';
+import { EXIT, exitCodeOf } from '../../src/cli/exit.ts';
 
 test.each<[GraftErrorCode, number]>([
   ['DRIVER_FAILED', EXIT.unreachable],

@@ -1,8 +1,8 @@
 import { Writable } from 'node:stream';
 import { vi } from 'vitest';
-import { Output } from '../../src/cli/output/output.js';
-import { runProgram } from '../../src/cli/program.js';
-import { BARE_ENV, type GraftOptions } from './graft-process.js';
+import { Output } from '../../src/cli/output/output.ts';
+import { runProgram } from '../../src/cli/program.ts';
+import { BARE_ENV, type GraftOptions } from './graft-process.ts';
 
 /** Collects the output. It is no terminal. */
 class Page extends Writable {

@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { vi } from 'vitest';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
-import { compiledSourceDir } from '../support/compiled.js';
-import { SHORT_LIVED } from '../support/short-lived.js';
+import { GRAFT_MAIN } from '../support/built.ts';
+import { SHORT_LIVED } from '../support/short-lived.ts';
 
 /**
  * The environment of a command under test. It has no address of a server, and no settings for colours. Empty directories
@@ -22,7 +22,7 @@ export interface GraftOptions {
 /** `graft` as a process. It is killed at the end of the block that holds it, at the latest. */
 export class GraftProcess extends Subprocess {
   static async start(args: readonly string[], options?: GraftOptions): Promise<GraftProcess> {
-    return GraftProcess.startProgram(`${await compiledSourceDir()}/cli/main.js`, args, options);
+    return GraftProcess.startProgram(GRAFT_MAIN, args, options);
   }
 
   /** Starts another program of Node.js, which is treated alike. */

@@ -1,13 +1,13 @@
 // A voter drops the status queries that exceed its time budget (rule P11). That must not look like an outage.
 
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { VoterClient } from '../../src/pool/client/pool-client.js';
-import { parsePoolName } from '../../src/pool/core/ids.js';
-import { ReportBuilder } from '../../src/pool/voter/reports.js';
-import { systemClock } from '../../src/runtime/clock.js';
-import { NodeClock } from '../../src/testing/clock/node-clock.js';
-import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
-import { PoolSim } from '../pool/pool-sim.js';
+import { VoterClient } from '../../src/pool/client/pool-client.ts';
+import { parsePoolName } from '../../src/pool/core/ids.ts';
+import { ReportBuilder } from '../../src/pool/voter/reports.ts';
+import { systemClock } from '../../src/runtime/clock.ts';
+import { NodeClock } from '../../src/testing/clock/node-clock.ts';
+import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.ts';
+import { PoolSim } from '../pool/pool-sim.ts';
 
 const TIMEOUT_MS = 1_000;
 

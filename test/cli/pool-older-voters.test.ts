@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { overviewOf } from '../../src/pool/client/pool-overview.js';
-import { poolVerdict } from '../../src/pool/client/pool-verdict.js';
-import { seenSpread, voterReport } from './pool-reports.js';
+import { overviewOf } from '../../src/pool/client/pool-overview.ts';
+import { poolVerdict } from '../../src/pool/client/pool-verdict.ts';
+import { seenSpread, voterReport } from './pool-reports.ts';
 
 test.each([
   ['0.1.0', 1],

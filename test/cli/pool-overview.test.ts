@@ -1,13 +1,13 @@
 // What `graft status --pool` and the dashboard make of answers that differ.
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../src/base/names.js';
-import { isAllLed, overviewOf, overviewOfMembers } from '../../src/pool/client/pool-overview.js';
-import { VoterReports } from '../../src/pool/client/voter-reports.js';
-import { type ElectionName, parseElectionName, parsePoolName } from '../../src/pool/core/ids.js';
-import { ReportBuilder } from '../../src/pool/voter/reports.js';
-import { decodeMemberReport, encodeRecord } from '../../src/pool/wire/bucket-json.js';
-import { MAX_REPORTED, type Report } from '../../src/pool/wire/codec.js';
-import { seenSpread, voterReport } from './pool-reports.js';
+import { parseNodeId } from '../../src/base/names.ts';
+import { isAllLed, overviewOf, overviewOfMembers } from '../../src/pool/client/pool-overview.ts';
+import { VoterReports } from '../../src/pool/client/voter-reports.ts';
+import { type ElectionName, parseElectionName, parsePoolName } from '../../src/pool/core/ids.ts';
+import { ReportBuilder } from '../../src/pool/voter/reports.ts';
+import { decodeMemberReport, encodeRecord } from '../../src/pool/wire/bucket-json.ts';
+import { MAX_REPORTED, type Report } from '../../src/pool/wire/codec.ts';
+import { seenSpread, voterReport } from './pool-reports.ts';
 
 const EVEN = seenSpread([45, 45]);
 const SHARD = parseElectionName('shard');

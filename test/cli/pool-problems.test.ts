@@ -1,17 +1,17 @@
 // What graft status shows of a pool that is too large to list, and of servers without a name.
 
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../src/base/names.js';
-import { MAX_ERROR_LENGTH } from '../../src/base/printable.js';
-import { readBucketServers } from '../../src/pool/buckets/jetstream/stream-settings.js';
-import { VoterClient } from '../../src/pool/client/pool-client.js';
-import { parseElectionName, parsePoolName } from '../../src/pool/core/ids.js';
-import { MAX_CLAIMS } from '../../src/pool/core/messages.js';
-import { MAX_FAILURES, MAX_METADATA_LENGTH } from '../../src/pool/core/profile.js';
-import { encodePoolMessage, MAX_LOOKED_UP, MAX_POOL_PAYLOAD_BYTES } from '../../src/pool/wire/codec.js';
-import { NodeClock } from '../../src/testing/clock/node-clock.js';
-import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
-import { PoolSim } from '../pool/pool-sim.js';
+import { parseNodeId } from '../../src/base/names.ts';
+import { MAX_ERROR_LENGTH } from '../../src/base/printable.ts';
+import { readBucketServers } from '../../src/pool/buckets/jetstream/stream-settings.ts';
+import { VoterClient } from '../../src/pool/client/pool-client.ts';
+import { parseElectionName, parsePoolName } from '../../src/pool/core/ids.ts';
+import { MAX_CLAIMS } from '../../src/pool/core/messages.ts';
+import { MAX_FAILURES, MAX_METADATA_LENGTH } from '../../src/pool/core/profile.ts';
+import { encodePoolMessage, MAX_LOOKED_UP, MAX_POOL_PAYLOAD_BYTES } from '../../src/pool/wire/codec.ts';
+import { NodeClock } from '../../src/testing/clock/node-clock.ts';
+import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.ts';
+import { PoolSim } from '../pool/pool-sim.ts';
 
 test('the voters name a failing shard beyond the first 500, with the age of its error', async () => {
   const sim = new PoolSim();

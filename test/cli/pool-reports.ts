@@ -1,6 +1,6 @@
-import { parseNodeId } from '../../src/base/names.js';
-import { parseElectionName, parsePoolName } from '../../src/pool/core/ids.js';
-import type { PoolReport, Report } from '../../src/pool/wire/codec.js';
+import { parseNodeId } from '../../src/base/names.ts';
+import { parseElectionName, parsePoolName } from '../../src/pool/core/ids.ts';
+import type { PoolReport, Report } from '../../src/pool/wire/codec.ts';
 
 /** Makes a voter's view of 90 shards, of which the members `m1`, `m2` and so on lead so many. */
 export function seenSpread(led: readonly number[], more: Partial<PoolReport> = {}): PoolReport {

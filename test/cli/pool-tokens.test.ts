@@ -1,9 +1,9 @@
 // The term that `graft status`, `watch` and the dashboard show for a leader is the fencing token that it holds.
 import { expect, test } from 'vitest';
-import { overviewOf } from '../../src/pool/client/pool-overview.js';
-import { ReportBuilder } from '../../src/pool/voter/reports.js';
-import { decodePoolMessage, encodePoolMessage } from '../../src/pool/wire/codec.js';
-import { POOL, Stage } from '../pool/core/stage.js';
+import { overviewOf } from '../../src/pool/client/pool-overview.ts';
+import { ReportBuilder } from '../../src/pool/voter/reports.ts';
+import { decodePoolMessage, encodePoolMessage } from '../../src/pool/wire/codec.ts';
+import { POOL, Stage } from '../pool/core/stage.ts';
 
 function shown(stage, voters) {
   const reports = voters.map((id) => {

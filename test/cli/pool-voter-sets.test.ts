@@ -1,8 +1,8 @@
 // What the CLI makes of the answers of two voter sets (rule P13), and of clones (rule P14).
 import { expect, test } from 'vitest';
-import { poolTroublesOf } from '../../src/pool/client/voter-health.js';
-import { VoterReports } from '../../src/pool/client/voter-reports.js';
-import { seenSpread, voterReport } from './pool-reports.js';
+import { poolTroublesOf } from '../../src/pool/client/voter-health.ts';
+import { VoterReports } from '../../src/pool/client/voter-reports.ts';
+import { seenSpread, voterReport } from './pool-reports.ts';
 
 const NAMES = ['v1', 'v2', 'v3'];
 const MEETING = { list: undefined, hasBegun: false, membership: 'meeting', votes: false };

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { parseClusterName, parseNodeId } from '../../src/base/names.js';
-import { changesBetween, Round } from '../../src/client/cluster-status.js';
-import type { NodeReport } from '../../src/transport/control/node-report.js';
+import { parseClusterName, parseNodeId } from '../../src/base/names.ts';
+import { changesBetween, Round } from '../../src/client/cluster-status.ts';
+import type { NodeReport } from '../../src/transport/control/node-report.ts';
 
 const jobs = parseClusterName('jobs');
 const [a, b, c] = [parseNodeId('a'), parseNodeId('b'), parseNodeId('c')];
@@ -94,5 +94,22 @@ describe('changes', () => {
       { kind: 'silent', id: 'a' },
       { kind: 'silent', id: 'c' },
     ]);
+  });
+});
+
+describe('the term of a status', () => {
+  test("is the leader's, although a node that responds later already follows its successor", () => {
+    const handover = status(report(a, leads), report(b), report(c, { term: 2, leader: b }));
+    expect(handover).toMatchObject({ leader: 'a', term: 1 });
+    expect(changesBetween(status(report(a, leads), report(b), report(c)), handover)).toEqual([]);
+  });
+
+  test("is that of a silent leader's followers, although another node campaigns", () => {
+    const candidate = report(c, { state: 'CANDIDATE', term: 2, leader: undefined });
+    expect(status(report(b), candidate)).toMatchObject({ silentLeader: 'a', term: 1 });
+  });
+
+  test('is the highest if nobody leads', () => {
+    expect(status(report(b, { leader: undefined }), report(c, { term: 3, leader: undefined })).term).toBe(3);
   });
 });

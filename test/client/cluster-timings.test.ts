@@ -1,15 +1,15 @@
 // What the nodes of a cluster have measured together: the worst counts, since each of them may lead tomorrow.
 import { Writable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { parseClusterName } from '../../src/base/names.js';
-import { parseTimings } from '../../src/base/timings.js';
-import { tuneLines } from '../../src/cli/commands/tune.js';
-import { Output } from '../../src/cli/output/output.js';
-import { Terminal } from '../../src/cli/output/terminal.js';
-import { Round } from '../../src/client/cluster-status.js';
-import { adviseCluster } from '../../src/client/cluster-timings.js';
-import type { NodeReport } from '../../src/transport/control/node-report.js';
-import { FAST, steady, toldReport } from './told-voters.js';
+import { parseClusterName } from '../../src/base/names.ts';
+import { parseTimings } from '../../src/base/timings.ts';
+import { tuneLines } from '../../src/cli/commands/tune.ts';
+import { Output } from '../../src/cli/output/output.ts';
+import { Terminal } from '../../src/cli/output/terminal.ts';
+import { Round } from '../../src/client/cluster-status.ts';
+import { adviseCluster } from '../../src/client/cluster-timings.ts';
+import type { NodeReport } from '../../src/transport/control/node-report.ts';
+import { FAST, steady, toldReport } from './told-voters.ts';
 
 const jobs = parseClusterName('jobs');
 

@@ -1,8 +1,8 @@
 // Rule 43, recovery: what `graft status` says when nodes of two clusters with one name respond.
 import { expect, test } from 'vitest';
-import { AdminClient } from '../../src/client/admin-client.js';
-import { Round } from '../../src/client/cluster-status.js';
-import { STALL_MS, StallWatch } from '../../src/client/problems.js';
+import { AdminClient } from '../../src/client/admin-client.ts';
+import { Round } from '../../src/client/cluster-status.ts';
+import { STALL_MS, StallWatch } from '../../src/client/problems.ts';
 
 function report(id: string, voters: readonly string[], node = {}, replica = {}) {
   const members = voters.map((voter) => ({ id: voter, role: 'voter' }));

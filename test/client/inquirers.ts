@@ -1,6 +1,6 @@
-import { ClusterClient } from '../../src/client/index.js';
-import { MemoryLog, Node, type NodeOptions } from '../../src/index.js';
-import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
+import { ClusterClient } from '../../src/client/index.ts';
+import { MemoryLog, Node, type NodeOptions } from '../../src/index.ts';
+import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.ts';
 
 export const VOTERS = ['a', 'b', 'c'];
 

@@ -1,9 +1,9 @@
 // The advice on timings after leases have expired, from simulated clusters.
 import { expect, test } from 'vitest';
-import { Round } from '../../src/client/cluster-status.js';
-import { adviseCluster } from '../../src/client/cluster-timings.js';
-import { readArrival } from '../../src/transport/control/node-report.js';
-import { CLUSTER, Sim } from '../election/node/sim.js';
+import { Round } from '../../src/client/cluster-status.ts';
+import { adviseCluster } from '../../src/client/cluster-timings.ts';
+import { readArrival } from '../../src/transport/control/node-report.ts';
+import { CLUSTER, Sim } from '../election/node/sim.ts';
 
 const FAULTS = {
   'delays all messages': ({ network }) => {

@@ -1,7 +1,7 @@
 // Rule 43, recovery: what `graft status` says when too few voters have their log.
 import { expect, test } from 'vitest';
-import { lostMajority } from '../../src/client/lost-majority.js';
-import { troublesOf } from '../../src/client/problems.js';
+import { lostMajority } from '../../src/client/lost-majority.ts';
+import { troublesOf } from '../../src/client/problems.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 const whole = (id: string) => ({ id, isLeader: false, replica: { counts: true, lastIndex: 9 } });

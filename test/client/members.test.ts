@@ -1,10 +1,10 @@
 // What the client, graft status, graft watch and the dashboard make of the members that replicas report.
 import { expect, test } from 'vitest';
-import { Observation } from '../../src/cli/dashboard/observation.js';
-import { membersOf, roleText } from '../../src/cli/dashboard/page/members.js';
-import { changeText, memberLines } from '../../src/cli/text/cluster-text.js';
-import { changesBetween } from '../../src/client/cluster-status.js';
-import { following, leading, statusOf } from '../cli/dashboard/reports.js';
+import { Observation } from '../../src/cli/dashboard/observation.ts';
+import { membersOf, roleText } from '../../src/cli/dashboard/page/members.ts';
+import { changeText, memberLines } from '../../src/cli/text/cluster-text.ts';
+import { changesBetween } from '../../src/client/cluster-status.ts';
+import { following, leading, statusOf } from '../cli/dashboard/reports.ts';
 
 /** The reports of the running members. `a` leads. The client was given the voters a, b and c. */
 function clusterOf(roles: Readonly<Record<string, string>>, { down = '', hasLeader = true } = {}) {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { findingsAmong } from '../../src/client/problems.js';
-import { toldReport } from './told-voters.js';
+import { findingsAmong } from '../../src/client/problems.ts';
+import { toldReport } from './told-voters.ts';
 
 function findingsWith(version: string) {
   const nodes = [toldReport('a', { leads: true }), { ...toldReport('b'), version }, toldReport('c')];

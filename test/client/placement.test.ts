@@ -1,11 +1,11 @@
 // What status and dashboard make of the zones and moves that hosts report, and which host `graft groups` asks.
 import { expect, test } from 'vitest';
-import { summariseGroups } from '../../src/cli/text/groups-text.js';
-import { AdminClient } from '../../src/client/admin-client.js';
-import { clusterVerdict } from '../../src/client/cluster-verdict.js';
-import { STALL_MS, StallWatch } from '../../src/client/problems.js';
-import { RemoteGroups } from '../../src/client/remote-groups.js';
-import { following, leading } from '../cli/dashboard/reports.js';
+import { summariseGroups } from '../../src/cli/text/groups-text.ts';
+import { AdminClient } from '../../src/client/admin-client.ts';
+import { clusterVerdict } from '../../src/client/cluster-verdict.ts';
+import { STALL_MS, StallWatch } from '../../src/client/problems.ts';
+import { RemoteGroups } from '../../src/client/remote-groups.ts';
+import { following, leading } from '../cli/dashboard/reports.ts';
 
 const NONE = { failed: 0, starting: 0, noLeader: 0, catchingUp: 0, voterSilent: 0, underReplicated: 0 };
 

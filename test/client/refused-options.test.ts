@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { ClusterClient } from '../../src/client/index.js';
+import { ClusterClient } from '../../src/client/index.ts';
 
 const refusal = (message: RegExp) => ({ code: 'INVALID_OPTION', message: expect.stringMatching(message) });
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { troublesOf } from '../../src/client/problems.js';
+import { troublesOf } from '../../src/client/problems.ts';
 
 test('a replica with other voters is not told to change them one at a time, which it would refuse', () => {
   const replica = { id: 'a', voters: ['a', 'b'], replica: { counts: true } };

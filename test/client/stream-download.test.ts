@@ -1,12 +1,12 @@
 // Rule 42, backups: the window of a download, between the real client and server on a simulated link.
 import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { DEFAULT_TIMINGS } from '../../src/base/timings.js';
-import { AdminClient } from '../../src/client/admin-client.js';
-import { AdminServer } from '../../src/transport/control/admin.js';
-import { ControlServer } from '../../src/transport/control/control-server.js';
-import { STREAM_IDLE_MS, STREAM_WINDOW_PARTS } from '../../src/transport/control/reply-stream.js';
-import { recorder } from '../transport/nats/recorder.js';
+import { DEFAULT_TIMINGS } from '../../src/base/timings.ts';
+import { AdminClient } from '../../src/client/admin-client.ts';
+import { AdminServer } from '../../src/transport/control/admin.ts';
+import { ControlServer } from '../../src/transport/control/control-server.ts';
+import { STREAM_IDLE_MS, STREAM_WINDOW_PARTS } from '../../src/transport/control/reply-stream.ts';
+import { recorder } from '../transport/nats/recorder.ts';
 
 const PART_BYTES = 1_024;
 const PARTS = 100;

@@ -1,9 +1,9 @@
 import { connect, type NatsConnection } from 'nats';
-import { parseNodeId } from '../../src/base/names.js';
-import { parseTimings, type Timings } from '../../src/base/timings.js';
-import { type Measured, NOTHING_MEASURED, type Spread } from '../../src/election/core/tuning/measured.js';
-import type { NodeReport } from '../../src/transport/control/node-report.js';
-import { VERSION } from '../../src/version.js';
+import { parseNodeId } from '../../src/base/names.ts';
+import { parseTimings, type Timings } from '../../src/base/timings.ts';
+import { type Measured, NOTHING_MEASURED, type Spread } from '../../src/election/core/tuning/measured.ts';
+import type { NodeReport } from '../../src/transport/control/node-report.ts';
+import { VERSION } from '../../src/version.ts';
 
 export const steady = (ms: number, count = 1000): Spread => ({
   ...{ count, p50Ms: ms, p99Ms: ms, recurringMs: ms, longestMs: ms },

@@ -4,9 +4,9 @@ import { expect, test } from 'vitest';
 import { builtPackage } from '../../scripts/build/built-package.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { typeReport } from './api/declarations.mjs';
-import { readSurface } from './api/read-surface.js';
-import { formatSurface } from './api/surface.js';
-import { ConsumerProject } from './consumer-project.js';
+import { readSurface } from './api/read-surface.ts';
+import { formatSurface } from './api/surface.ts';
+import { ConsumerProject } from './consumer-project.ts';
 
 const file = (name: string) => new URL(`api/${name}`, import.meta.url);
 const read = (name: string) => readFile(file(name), 'utf8');

@@ -2,7 +2,7 @@ import { chmod, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } fro
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
-import { SHORT_LIVED } from '../support/short-lived.js';
+import { SHORT_LIVED } from '../support/short-lived.ts';
 
 /** The packages that a user installs beside ours. Each build gets the versions of its own lock file. */
 const PEERS = ['nats', '@nats-io/transport-node', 'prom-client', 'undici', 'croner', '@grpc/grpc-js', '@types/node'];

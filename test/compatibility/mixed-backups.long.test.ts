@@ -6,14 +6,14 @@ import { expect, onTestFinished, test } from 'vitest';
 import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../scripts/harness/ports.mjs';
-import * as client from '../../src/client/index.js';
-import * as replica from '../../src/replica/index.js';
-import * as grpc from '../../src/transport/grpc/index.js';
-import * as http from '../../src/transport/http/index.js';
-import * as nats from '../../src/transport/nats/index.js';
-import { QUICK } from '../cli/backup/stage.js';
-import { scratchDirectory } from '../storage/scratch.js';
-import { recordWarnings } from '../support/warnings.js';
+import * as client from '../../src/client/index.ts';
+import * as replica from '../../src/replica/index.ts';
+import * as grpc from '../../src/transport/grpc/index.ts';
+import * as http from '../../src/transport/http/index.ts';
+import * as nats from '../../src/transport/nats/index.ts';
+import { QUICK } from '../cli/backup/stage.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
+import { recordWarnings } from '../support/warnings.ts';
 
 const CURRENT = { ...client, ...replica, ...grpc, ...http, ...nats };
 type Library = typeof CURRENT;
@@ -53,7 +53,7 @@ test.each(
     const { driver, inquirer } = await endsOver(transport);
     await using map = await serving.ReplicatedMap.start({
       ...{ ...QUICK, id: 'a', cluster: { name: 'flags', voters: ['a'] } },
-      ...{ initialClusterState: 'new', directory: await scratchDirectory(), rpc: driver(serving) },
+      ...{ initialClusterState: 'new', directory: scratchDirectory(), rpc: driver(serving) },
     });
     const values = Array.from({ length: 16 }, () => randomBytes(375_000).toString('base64'));
     for (const [at, value] of values.entries()) await map.set(`key-${at}`, value);

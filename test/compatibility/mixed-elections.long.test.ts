@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { builtRelease } from '../../scripts/build/built-release.mjs';
-import { FileLog, MemoryLog, Node } from '../../src/index.js';
-import { MemoryJournal, Pool, Voter } from '../../src/pool/index.js';
-import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../src/testing/index.js';
-import { scratchDirectory } from '../storage/scratch.js';
+import { FileLog, MemoryLog, Node } from '../../src/index.ts';
+import { MemoryJournal, Pool, Voter } from '../../src/pool/index.ts';
+import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../src/testing/index.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
 
 const SEEDS = Array.from({ length: Number(process.env['GRAFT_ELECTION_SEEDS'] ?? 10) }, (_, index) => index + 1);
 const LIMIT = { timeout: SEEDS.length * 10_000 };
@@ -251,7 +251,7 @@ test('after slow writes, a failover on fast disks is as fast as ever', LIMIT, as
 });
 
 test('a vote file goes back and forth between this code and release 2.0, and never counts as a copy', async () => {
-  const path = join(await scratchDirectory(), 'a.vote');
+  const path = join(scratchDirectory(), 'a.vote');
   const stateIn = (term: number) => ({ term, votedFor: 'b', nodeId: 'a', isNew: false, grantMs: 500 });
   for (const [term, Log] of [FileLog, released.FileLog, FileLog, released.FileLog, FileLog].entries()) {
     const log = new Log(path);

@@ -13,9 +13,9 @@ import {
   untilPlaced,
   votingHosts,
   write,
-} from '../host/operations/scenarios.js';
-import { backUp, restoreAll } from '../host/placement/backups.js';
-import { CURRENT, MixedHosts, releasedLibrary } from './rolling-upgrade/mixed-hosts.js';
+} from '../host/operations/scenarios.ts';
+import { backUp, restoreAll } from '../host/placement/backups.ts';
+import { CURRENT, MixedHosts, releasedLibrary } from './rolling-upgrade/mixed-hosts.ts';
 
 const THREE = ['a', 'b', 'c'];
 const FOUR = [...THREE, 'd'];

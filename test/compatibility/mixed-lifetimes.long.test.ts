@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
 import { builtRelease } from '../../scripts/build/built-release.mjs';
-import { ReplicatedMap } from '../../src/replica/index.js';
-import { Cluster } from '../replica/members/cluster.js';
-import { clockWithWrongDate } from '../support/settable-clock.js';
+import { ReplicatedMap } from '../../src/replica/index.ts';
+import { Cluster } from '../replica/members/cluster.ts';
+import { clockWithWrongDate } from '../support/settable-clock.ts';
 
 const timings = { heartbeatIntervalMs: 500, electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 2_500 };
 const TTLS_MS = [100_000, 3_000, 40_000, 12_000];

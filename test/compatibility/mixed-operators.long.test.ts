@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { builtRelease } from '../../scripts/build/built-release.mjs';
-import * as current from '../../src/pool/index.js';
-import { NatsRpcDriver } from '../../src/transport/nats/index.js';
-import { graftHere } from '../cli/graft-here.js';
-import { closedAfterTest, ScheduledJobs } from '../cli/live/scheduled-jobs.js';
-import { JetstreamCluster } from '../support/jetstream-cluster.js';
-import { BUCKET_BACKENDS, usePoolBackends } from '../support/pool-backends.js';
+import * as current from '../../src/pool/index.ts';
+import { NatsRpcDriver } from '../../src/transport/nats/index.ts';
+import { graftHere } from '../cli/graft-here.ts';
+import { closedAfterTest, ScheduledJobs } from '../cli/live/scheduled-jobs.ts';
+import { JetstreamCluster } from '../support/jetstream-cluster.ts';
+import { BUCKET_BACKENDS, usePoolBackends } from '../support/pool-backends.ts';
 
 const WAIT = 30_000;
 let server: JetstreamCluster;

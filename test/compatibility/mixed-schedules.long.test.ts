@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
 import { builtRelease } from '../../scripts/build/built-release.mjs';
-import { FAULTS, playCarelessJob } from '../schedule/careless-jobs.js';
+import { FAULTS, playCarelessJob } from '../schedule/careless-jobs.ts';
 
 let OtherPool = null;
 beforeAll(async () => {

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { freePort } from '../../scripts/harness/ports.mjs';
-import { Replica } from '../../src/replica/index.js';
-import { decodeReplicaMessage } from '../../src/replica/wire/codec.js';
-import { HttpRpcDriver } from '../../src/transport/http/index.js';
+import { Replica } from '../../src/replica/index.ts';
+import { decodeReplicaMessage } from '../../src/replica/wire/codec.ts';
+import { HttpRpcDriver } from '../../src/transport/http/index.ts';
 
 const CHUNKS = Array.from({ length: 50 }, () => randomBytes(100_000));
 const STATE = Buffer.concat(CHUNKS);

@@ -12,11 +12,11 @@ import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../scripts/harness/ports.mjs';
 import { startPgBouncer } from '../../scripts/harness/postgres-server.mjs';
 import { ensurePgBouncer } from '../../scripts/install/ensure-postgres.mjs';
-import { JetstreamCluster } from '../support/jetstream-cluster.js';
-import { startPostgres } from '../support/pool-backends.js';
-import { Deployment } from './rolling-upgrade/deployment.js';
-import { type Installation, installCurrentCode, installRelease } from './rolling-upgrade/installation.js';
-import { SHARDS, Upgrade } from './rolling-upgrade/upgrade.js';
+import { JetstreamCluster } from '../support/jetstream-cluster.ts';
+import { startPostgres } from '../support/pool-backends.ts';
+import { Deployment } from './rolling-upgrade/deployment.ts';
+import { type Installation, installCurrentCode, installRelease } from './rolling-upgrade/installation.ts';
+import { SHARDS, Upgrade } from './rolling-upgrade/upgrade.ts';
 
 const BUILD_LIMIT_MS = 900_000;
 const LIMIT = { timeout: 300_000 };

@@ -1,17 +1,17 @@
 // Changed memberships, machine versions, backups and hosts of releases 0.3 and 0.4 open in this one.
 //
-// As in stored-data-replicas.test.ts, each directory is first checked without a peer that could refill it. The terms and
+// As in stored-data-replicas.live.full.test.ts, each directory is first checked without a peer that could refill it. The terms and
 // last indexes here are those that each release reports; expected.json does not list them.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { ClusterClient } from '../../src/client/index.js';
-import { Replica, ReplicaHost, ReplicatedMap } from '../../src/replica/index.js';
-import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.js';
-import { graftHere } from '../cli/graft-here.js';
-import { GraftProcess } from '../cli/graft-process.js';
+import { ClusterClient } from '../../src/client/index.ts';
+import { Replica, ReplicaHost, ReplicatedMap } from '../../src/replica/index.ts';
+import { NatsInquirer, NatsRpcDriver } from '../../src/transport/nats/index.ts';
+import { graftHere } from '../cli/graft-here.ts';
+import { GraftProcess } from '../cli/graft-process.ts';
 import {
   afterRestore,
   afterStart,
@@ -25,7 +25,7 @@ import {
   setWallClock,
   UnpackedSample,
   withoutDue,
-} from './stored-data-fixtures.js';
+} from './stored-data-fixtures.ts';
 
 // The clocks of one release's samples are within two minutes of each other, and no key expires in between.
 const RELEASES = [

@@ -1,9 +1,9 @@
 // The stored duration of lease grants (rule 7) is read back.
 import { expect, test } from 'vitest';
-import { Node } from '../../src/index.js';
-import { ReplicaHost, ReplicatedMap } from '../../src/replica/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
-import { Running, SAMPLES_9D60578C, setWallClockBack, UnpackedSample } from './stored-data-fixtures.js';
+import { Node } from '../../src/index.ts';
+import { ReplicaHost, ReplicatedMap } from '../../src/replica/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.ts';
+import { Running, SAMPLES_9D60578C, setWallClockBack, UnpackedSample } from './stored-data-fixtures.ts';
 
 setWallClockBack();
 

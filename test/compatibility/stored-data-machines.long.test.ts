@@ -8,8 +8,8 @@ import {
   Replica,
   ReplicaHost,
   ReplicatedMap,
-} from '../../src/replica/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
+} from '../../src/replica/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.ts';
 import {
   afterRestore,
   afterStart,
@@ -20,7 +20,7 @@ import {
   setWallClock,
   UnpackedSample,
   withoutDue,
-} from './stored-data-fixtures.js';
+} from './stored-data-fixtures.ts';
 
 const TIMINGS = { electionTimeoutMinMs: 300, electionTimeoutMaxMs: 400, heartbeatIntervalMs: 50 };
 

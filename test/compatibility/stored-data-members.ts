@@ -1,7 +1,7 @@
 // What a new member finds in a stored pool, on any backend.
 import { expect, vi } from 'vitest';
-import { type Leadership, Pool, type PoolOptions } from '../../src/pool/index.js';
-import { EVENTUALLY, type PoolSample } from './stored-data-fixtures.js';
+import { type Leadership, Pool, type PoolOptions } from '../../src/pool/index.ts';
+import { EVENTUALLY, type PoolSample } from './stored-data-fixtures.ts';
 
 /** Takes part in all elections and shards of the sample. Resolves when the pool has been closed. */
 export async function leadAll(pool: Pool, { elections, shards, tenants }: PoolSample): Promise<void> {

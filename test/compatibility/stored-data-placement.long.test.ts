@@ -1,9 +1,9 @@
 // Hosts with placed groups, and backups of their cluster, as release 0.4 wrote them.
 import { describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { ReplicaHost } from '../../src/replica/index.js';
-import { NatsRpcDriver } from '../../src/transport/nats/index.js';
-import { graftHere } from '../cli/graft-here.js';
+import { ReplicaHost } from '../../src/replica/index.ts';
+import { NatsRpcDriver } from '../../src/transport/nats/index.ts';
+import { graftHere } from '../cli/graft-here.ts';
 import {
   afterRestore,
   afterStart,
@@ -14,7 +14,7 @@ import {
   setWallClock,
   UnpackedSample,
   withoutDue,
-} from './stored-data-fixtures.js';
+} from './stored-data-fixtures.ts';
 
 const placed = SAMPLES_D0B6A89.placed;
 const IDS = Object.keys(placed.zones);

@@ -1,12 +1,12 @@
 // A new member takes over the tables in test/fixtures/stored-postgres-1 and stored-948196f7.
 import prom from 'prom-client';
 import { describe, expect, test, vi } from 'vitest';
-import { PoolMetrics } from '../../src/metrics/index.js';
-import { Pool } from '../../src/pool/index.js';
-import { closedAfterTest } from '../pool/buckets/postgres/members.js';
-import { startPostgres } from '../support/pool-backends.js';
-import { readFixture, SAMPLES_948196F7, setWallClock } from './stored-data-fixtures.js';
-import { electionsWithGreaterToken, expectFirstRuns } from './stored-data-members.js';
+import { PoolMetrics } from '../../src/metrics/index.ts';
+import { Pool } from '../../src/pool/index.ts';
+import { closedAfterTest } from '../pool/buckets/postgres/members.ts';
+import { startPostgres } from '../support/pool-backends.ts';
+import { readFixture, SAMPLES_948196F7, setWallClock } from './stored-data-fixtures.ts';
+import { electionsWithGreaterToken, expectFirstRuns } from './stored-data-members.ts';
 
 const STORED = { term: 1_799_130_950_117, lastSuccessMs: 1_799_130_953_104 };
 const HOUR_MS = 3_600_000;

@@ -1,8 +1,8 @@
 // The maps of release 1.0 open with the results of their write ids, so a write that is repeated across an upgrade applies once.
 import { expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { graftHere } from '../cli/graft-here.js';
-import { GraftProcess } from '../cli/graft-process.js';
+import { graftHere } from '../cli/graft-here.ts';
+import { GraftProcess } from '../cli/graft-process.ts';
 import {
   afterRestore,
   afterStart,
@@ -11,7 +11,7 @@ import {
   SAMPLES_4860AA58,
   setWallClock,
   UnpackedSample,
-} from './stored-data-fixtures.js';
+} from './stored-data-fixtures.ts';
 
 const SERVES = /serves (http:\/\/[\d.:]+)/;
 const clockEnv = setWallClock(SAMPLES_4860AA58.receipts.clockMs);

@@ -3,9 +3,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { ensureSqlite } from '../../scripts/ensure-sqlite.mjs';
-import { Replica, restoreSnapshot } from '../../src/replica/index.js';
-import { SqliteStateMachine } from '../../src/sqlite/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
+import { Replica, restoreSnapshot } from '../../src/replica/index.ts';
+import { SqliteStateMachine } from '../../src/sqlite/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.ts';
 import {
   EVENTUALLY,
   FIXTURES,
@@ -14,7 +14,7 @@ import {
   SAMPLES_23BC9617,
   setWallClockBack,
   UnpackedSample,
-} from './stored-data-fixtures.js';
+} from './stored-data-fixtures.ts';
 
 const driver = await ensureSqlite();
 const sample = SAMPLES_9D60578C.sqlite;

@@ -1,6 +1,6 @@
 // `npm run demo -- --interactive`, as a person types.
 import { describe, expect, test, vi } from 'vitest';
-import { DemoProcess } from './demo-process.js';
+import { DemoProcess } from './demo-process.ts';
 
 // Seven elections: 12 s on an idle machine.
 vi.setConfig({ testTimeout: 120_000 });

@@ -1,6 +1,6 @@
 // `npm run demo` that is interrupted, or finds no nats-server: it says so, and leaves nothing behind.
 import { describe, expect, test, vi } from 'vitest';
-import { DemoProcess } from './demo-process.js';
+import { DemoProcess } from './demo-process.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 

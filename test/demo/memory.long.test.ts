@@ -1,7 +1,7 @@
 /** `npm run demo -- --memory`: the whole story, in one process. */
 import { expect, test } from 'vitest';
-import { DemoProcess } from './demo-process.js';
-import { expectWholeStory } from './whole-story.js';
+import { DemoProcess } from './demo-process.ts';
+import { expectWholeStory } from './whole-story.ts';
 
 test('--memory: the same story with cuts instead of kills, and it says so', { timeout: 120_000 }, async () => {
   await using demo = new DemoProcess(['--memory']);

@@ -1,7 +1,7 @@
 // docs/internals/transports.md: the connect options that it recommends are those of the code.
 import { expect, test } from 'vitest';
-import { RECOMMENDED_CONNECT_OPTIONS } from '../../src/transport/nats/index.js';
-import { readPage } from './pages.js';
+import { RECOMMENDED_CONNECT_OPTIONS } from '../../src/transport/nats/index.ts';
+import { readPage } from './pages.ts';
 
 const { text } = await readPage('docs/internals/transports.md');
 

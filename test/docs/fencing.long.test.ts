@@ -3,8 +3,8 @@ import pg from 'pg';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { PostgresServer } from '../../scripts/harness/postgres-server.mjs';
 import { ensurePostgres } from '../../scripts/install/ensure-postgres.mjs';
-import { codeBlocks } from './code-blocks.js';
-import { readPage } from './pages.js';
+import { codeBlocks } from './code-blocks.ts';
+import { readPage } from './pages.ts';
 
 const { path, text } = await readPage('docs/guide/elections.md');
 const listing = codeBlocks(path, text).find(({ mark }) => mark === 'runs: fenced ledger')?.code ?? '';

@@ -5,17 +5,18 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { GraftProcess } from '../cli/graft-process.js';
-import { scratchDirectory } from '../storage/scratch.js';
-import { InstalledCommand } from './installed-command.js';
-import { readPage } from './pages.js';
-import { PATIENT_FLAGS } from './patient-timings.js';
+import { GraftProcess } from '../cli/graft-process.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
+import { InstalledCommand } from './installed-command.ts';
+import { readPage } from './pages.ts';
+import { PATIENT_FLAGS } from './patient-timings.ts';
 
 const { text } = await readPage('docs/operations/recovery.md');
 const PATIENTLY = { timeout: 30_000, interval: 100 };
 
 async function startNode(maxSize: string) {
-  const [cwd, server, command] = await Promise.all([scratchDirectory(), NatsServer.start(), InstalledCommand.create()]);
+  const cwd = scratchDirectory();
+  const [server, command] = await Promise.all([NatsServer.start(), InstalledCommand.create()]);
   const marker = join(cwd, 'full');
   const env = { NATS_URL: server.url, GRAFT_CLUSTER: 'flags', PATH: command.path };
   const args = `kv --id a --voters a --dir a --allow-admin --serve 127.0.0.1:0 --max-size ${maxSize}`.split(' ');

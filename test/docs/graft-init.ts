@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { expect } from 'vitest';
-import { graftHere } from '../cli/graft-here.js';
-import { readPage } from './pages.js';
+import { graftHere } from '../cli/graft-here.ts';
+import { readPage } from './pages.ts';
 
 /** Runs `graft init` on directories below `cwd`. */
 export async function graftInit(cwd: string, ...directories: readonly string[]): Promise<void> {

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
-import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
-import { codeBlocks } from './code-blocks.js';
-import { InstalledCommand } from './installed-command.js';
-import { readPage } from './pages.js';
-import { RunningService } from './running-service.js';
-import { UserProject } from './user-project.js';
+import { REPEATED_SIGNALS } from '../support/repeated-signals.ts';
+import { codeBlocks } from './code-blocks.ts';
+import { InstalledCommand } from './installed-command.ts';
+import { readPage } from './pages.ts';
+import { RunningService } from './running-service.ts';
+import { UserProject } from './user-project.ts';
 
 const LIMIT = { timeout: 45_000, interval: 100 };
 

@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
-import { type Page, readPages } from './pages.js';
+import { type Page, readPages } from './pages.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 

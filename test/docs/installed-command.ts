@@ -1,8 +1,8 @@
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { compiledSourceDir } from '../support/compiled.js';
-import { SHORT_LIVED } from '../support/short-lived.js';
+import { GRAFT_MAIN } from '../support/built.ts';
+import { SHORT_LIVED } from '../support/short-lived.ts';
 
 /** `graft`, as an installation puts it on the path. Gone at the end of the block that holds it. */
 export class InstalledCommand implements AsyncDisposable {
@@ -14,8 +14,7 @@ export class InstalledCommand implements AsyncDisposable {
 
   static async create(): Promise<InstalledCommand> {
     const bin = await mkdtemp(join(tmpdir(), 'graft-bin-'));
-    const program = `${await compiledSourceDir()}/cli/main.js`;
-    await writeFile(join(bin, 'graft'), `#!/bin/sh\nexec "${process.execPath}" ${SHORT_LIVED} "${program}" "$@"\n`);
+    await writeFile(join(bin, 'graft'), `#!/bin/sh\nexec "${process.execPath}" ${SHORT_LIVED} "${GRAFT_MAIN}" "$@"\n`);
     await chmod(join(bin, 'graft'), 0o755);
     return new InstalledCommand(bin);
   }

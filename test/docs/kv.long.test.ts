@@ -7,15 +7,16 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { freePort, ReservedPorts } from '../../scripts/harness/ports.mjs';
-import { graftHere } from '../cli/graft-here.js';
-import { gateway } from '../kv/client/gateway.js';
-import { serve } from '../kv/server/served-map.js';
-import { codeBlocks } from './code-blocks.js';
-import { initAsShown } from './graft-init.js';
-import { InstalledCommand } from './installed-command.js';
-import { readPage } from './pages.js';
-import { PATIENT_FLAGS } from './patient-timings.js';
-import { ShellCommand } from './shell-command.js';
+import { graftHere } from '../cli/graft-here.ts';
+import { gateway } from '../kv/client/gateway.ts';
+import { serve } from '../kv/server/served-map.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
+import { codeBlocks } from './code-blocks.ts';
+import { initAsShown } from './graft-init.ts';
+import { InstalledCommand } from './installed-command.ts';
+import { readPage } from './pages.ts';
+import { PATIENT_FLAGS } from './patient-timings.ts';
+import { ShellCommand } from './shell-command.ts';
 
 const LIMIT = { timeout: 60_000, interval: 100 };
 const IDS = ['a', 'b', 'c'];
@@ -136,8 +137,7 @@ test('the commands of the security page serve and read a key over HTTPS', { time
     text.replace(/\b7([45])00\b/g, (_, kind) => String(ports.all[kind - 4])),
   );
   const marked = (mark: string) => blocks.find((block) => block.mark === `runs: ${mark}`).code;
-  const cwd = await mkdtemp(join(tmpdir(), 'graft-docs-kv-'));
-  onTestFinished(() => rm(cwd, { recursive: true }));
+  const cwd = scratchDirectory();
   const script = (mark: string) =>
     new ShellCommand('bash -ec "$SCRIPT"', { cwd, env: { PATH: command.path, SCRIPT: marked(mark) } });
 

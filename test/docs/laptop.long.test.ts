@@ -2,13 +2,13 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, test } from 'vitest';
-import { JetstreamCluster } from '../support/jetstream-cluster.js';
-import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
-import { codeBlocks } from './code-blocks.js';
-import { graftInit } from './graft-init.js';
-import { readPage } from './pages.js';
-import { RunningService } from './running-service.js';
-import { UserProject } from './user-project.js';
+import { JetstreamCluster } from '../support/jetstream-cluster.ts';
+import { REPEATED_SIGNALS } from '../support/repeated-signals.ts';
+import { codeBlocks } from './code-blocks.ts';
+import { graftInit } from './graft-init.ts';
+import { readPage } from './pages.ts';
+import { RunningService } from './running-service.ts';
+import { UserProject } from './user-project.ts';
 
 let server: JetstreamCluster;
 beforeAll(async () => {

@@ -2,9 +2,9 @@
 // another name now, would lose them on the way.
 import { readFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
-import { readSource, type SourceFile } from '../architecture/source-file.js';
-import type { Token } from '../architecture/tokens.js';
-import { readPage } from './pages.js';
+import { readSource, type SourceFile } from '../architecture/source-file.ts';
+import type { Token } from '../architecture/tokens.ts';
+import { readPage } from './pages.ts';
 
 /** A function that a page names, and the file that the same line links to. */
 interface Mention {

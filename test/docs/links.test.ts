@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
-import { type Page, readPages } from './pages.js';
+import { type Page, readPages } from './pages.ts';
 
 const root = new URL('../../', import.meta.url);
 

@@ -2,7 +2,7 @@
 import { readdir } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { expect, test } from 'vitest';
-import { readPage, readPages, USER_PAGES } from './pages.js';
+import { readPage, readPages, USER_PAGES } from './pages.ts';
 
 // A search of the sources, since many of the tests that run these blocks are not part of `npm test`.
 test('a listing is marked as run only if a test reads that page and selects that mark', async () => {
@@ -16,7 +16,7 @@ test('a listing is marked as run only if a test reads that page and selects that
       if (/(?:['`]|<!-- )runs: /.test(text)) runners.push(text);
     }
   }
-  // programs.test.ts runs every listing that is followed by its output.
+  // programs.full.test.ts runs every listing that is followed by its output.
   const isRun = (path: string, mark: string) =>
     (mark === 'as printed below' && USER_PAGES.test(path)) ||
     runners.some(

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { KvStore, Load } from '../../bench/membership/load.mjs';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
-import { checkHistory } from '../../src/testing/linearizability.js';
-import { graftHere } from '../cli/graft-here.js';
-import { GraftProcess, NEEDS_INIT } from '../cli/graft-process.js';
-import { scratchDirectory } from '../storage/scratch.js';
-import { codeBlocks, withFixedFileName } from './code-blocks.js';
-import { graftInit } from './graft-init.js';
-import { readPage } from './pages.js';
+import { checkHistory } from '../../src/testing/linearizability.ts';
+import { graftHere } from '../cli/graft-here.ts';
+import { GraftProcess, NEEDS_INIT } from '../cli/graft-process.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
+import { codeBlocks, withFixedFileName } from './code-blocks.ts';
+import { graftInit } from './graft-init.ts';
+import { readPage } from './pages.ts';
 
 const LIMIT = { timeout: 60_000, interval: 300 };
 /** A busy machine must not depose a leader, since that may fail a write. */
@@ -101,7 +101,7 @@ test('1, 3, 5, 3, the leader removed, a machine replaced, all addresses changed,
   timeout: 400_000,
 }, async () => {
   await using ports = await ReservedPorts.reserve(60);
-  const operator = new Operator(await scratchDirectory(), ports);
+  const operator = new Operator(scratchDirectory(), ports);
   const store = new KvStore();
   const load = new Load(store, { writers: 3, pauseMs: 120, registers: 8 });
   onTestFinished(async () => {

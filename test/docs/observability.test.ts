@@ -1,10 +1,10 @@
 // The tables of metrics and work states match the code.
 import * as prom from 'prom-client';
 import { describe, expect, test } from 'vitest';
-import { WORK_STATES } from '../../src/base/states.js';
-import { NodeMetrics } from '../../src/metrics/node-metrics.js';
-import { PoolMetrics } from '../../src/metrics/pool-metrics.js';
-import { readPage } from './pages.js';
+import { WORK_STATES } from '../../src/base/states.ts';
+import { NodeMetrics } from '../../src/metrics/node-metrics.ts';
+import { PoolMetrics } from '../../src/metrics/pool-metrics.ts';
+import { readPage } from './pages.ts';
 
 const { text } = await readPage('docs/reference/metrics.md');
 const troubleshooting = await readPage('docs/operations/health.md');

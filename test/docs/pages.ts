@@ -31,7 +31,7 @@ export async function readPage(path: string): Promise<Page> {
 /** Every page: those beside the README, those in the folders for users, and the products' in src/. */
 export async function readPages(): Promise<readonly Page[]> {
   const paths = await readdir(project);
-  for (const folder of ['deploy', 'docs', 'examples', 'src', 'test/findings']) {
+  for (const folder of ['deploy', 'docs', 'examples', 'src', 'test/findings', 'test/verification']) {
     paths.push(...(await readdir(manualPath(folder), { recursive: true })).map((name) => `${folder}/${name}`));
   }
   const pages = paths.filter((path) => path.endsWith('.md') && !path.includes('node_modules'));

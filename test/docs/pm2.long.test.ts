@@ -7,8 +7,8 @@ import { promisify } from 'node:util';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { installNpmPackages } from '../../scripts/install/install-npm-package.mjs';
 import { toolFolder } from '../../scripts/install/install-package.mjs';
-import { codeOf, readPage } from './pages.js';
-import { UserProject } from './user-project.js';
+import { codeOf, readPage } from './pages.ts';
+import { UserProject } from './user-project.ts';
 
 const VERSION = '7.1.4';
 const HOME = toolFolder(`pm2-${VERSION}`);

@@ -2,12 +2,12 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { PASSWORD, PostgresServer } from '../../scripts/harness/postgres-server.mjs';
 import { ensurePostgres } from '../../scripts/install/ensure-postgres.mjs';
-import { codeBlocks } from './code-blocks.js';
-import { InstalledCommand } from './installed-command.js';
-import { readPage } from './pages.js';
-import { RunningService } from './running-service.js';
-import { ShellCommand } from './shell-command.js';
-import { UserProject } from './user-project.js';
+import { codeBlocks } from './code-blocks.ts';
+import { InstalledCommand } from './installed-command.ts';
+import { readPage } from './pages.ts';
+import { RunningService } from './running-service.ts';
+import { ShellCommand } from './shell-command.ts';
+import { UserProject } from './user-project.ts';
 
 const pages = await Promise.all(['docs/guide/pools.md', 'docs/reference/postgres.md'].map(readPage));
 const blocks = pages.flatMap(({ path, text }) => codeBlocks(path, text));

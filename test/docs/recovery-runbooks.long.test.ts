@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { freePorts } from '../../scripts/harness/ports.mjs';
-import { graftHere } from '../cli/graft-here.js';
-import { GraftProcess, NEEDS_INIT } from '../cli/graft-process.js';
-import { scratchDirectory } from '../storage/scratch.js';
-import { codeBlocks, withFixedFileName } from './code-blocks.js';
-import { graftInit } from './graft-init.js';
-import { readPage } from './pages.js';
+import { graftHere } from '../cli/graft-here.ts';
+import { GraftProcess, NEEDS_INIT } from '../cli/graft-process.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
+import { codeBlocks, withFixedFileName } from './code-blocks.ts';
+import { graftInit } from './graft-init.ts';
+import { readPage } from './pages.ts';
 
 const EVENTUALLY = { timeout: 60_000, interval: 300 };
 const LIMIT = { timeout: 240_000 };
@@ -41,7 +41,7 @@ class Site {
 
   /** Founds a cluster in which all of `ids` have read that `colour` is `blue`. */
   static async found(founding: Founding, ids: readonly string[], scheme = 'http'): Promise<Site> {
-    const site = new Site(founding, scheme, await scratchDirectory(), await freePorts(2 * IDS.length));
+    const site = new Site(founding, scheme, scratchDirectory(), await freePorts(2 * IDS.length));
     onTestFinished(() => site.stop(IDS));
     await graftInit(site.#folder, ...ids);
     await site.startAsUsual(ids);

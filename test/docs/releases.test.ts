@@ -1,6 +1,6 @@
 // The manual describes the current release. Only the pages about upgrades, formats and measurements name earlier ones.
 import { expect, test } from 'vitest';
-import { readPages } from './pages.js';
+import { readPages } from './pages.ts';
 
 const ALLOWED = [
   'CHANGELOG.md',

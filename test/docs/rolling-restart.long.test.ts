@@ -1,18 +1,17 @@
 // The manual's condition for a rolling restart depends on the members, and not on their work.
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { MemoryLog, Node } from '../../src/index.js';
-import { mapScheduleStore, ReplicatedMap } from '../../src/replica/index.js';
-import { NatsRpcDriver } from '../../src/transport/nats/index.js';
-import { graftHere } from '../cli/graft-here.js';
-import { codeBlocks } from './code-blocks.js';
-import { InstalledCommand } from './installed-command.js';
-import { readPage } from './pages.js';
+import { MemoryLog, Node } from '../../src/index.ts';
+import { mapScheduleStore, ReplicatedMap } from '../../src/replica/index.ts';
+import { NatsRpcDriver } from '../../src/transport/nats/index.ts';
+import { graftHere } from '../cli/graft-here.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
+import { codeBlocks } from './code-blocks.ts';
+import { InstalledCommand } from './installed-command.ts';
+import { readPage } from './pages.ts';
 
 const LIMIT = { timeout: 60_000, interval: 200 };
 
@@ -28,8 +27,7 @@ function checkOnce(command: InstalledCommand, server: NatsServer): Promise<unkno
 test('the script ends although a job is failing, and waits while a voter is down', { timeout: 180_000 }, async () => {
   await using server = await NatsServer.start();
   await using command = await InstalledCommand.create();
-  const folder = await mkdtemp(join(tmpdir(), 'graft-rolling-restart-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const folder = scratchDirectory();
 
   async function start(id) {
     const [cluster, rpc] = [{ name: 'reports', voters: ['a', 'b', 'c'] }, new NatsRpcDriver({ servers: server.url })];

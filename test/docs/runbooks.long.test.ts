@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
-import { graftHere } from '../cli/graft-here.js';
-import { GraftProcess, NEEDS_INIT } from '../cli/graft-process.js';
-import { codeBlocks } from './code-blocks.js';
-import { graftInit } from './graft-init.js';
-import { readPage } from './pages.js';
+import { graftHere } from '../cli/graft-here.ts';
+import { GraftProcess, NEEDS_INIT } from '../cli/graft-process.ts';
+import { codeBlocks } from './code-blocks.ts';
+import { graftInit } from './graft-init.ts';
+import { readPage } from './pages.ts';
 
 const LIMIT = { timeout: 40_000, interval: 300 };
 const EXIT_LOG = 7;

@@ -1,10 +1,10 @@
 // The tables of the documentation say what the code says: error codes, options, defaults.
 import { readFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
-import { leaseDurationMs } from '../../src/base/lease.js';
-import { DEFAULT_TIMINGS, parseTimings, RELAXED_TIMINGS } from '../../src/base/timings.js';
-import { readPage, readPages } from './pages.js';
-import { membersOf, publicFieldsOf } from './source-types.js';
+import { leaseDurationMs } from '../../src/base/lease.ts';
+import { DEFAULT_TIMINGS, parseTimings, RELAXED_TIMINGS } from '../../src/base/timings.ts';
+import { readPage, readPages } from './pages.ts';
+import { membersOf, publicFieldsOf } from './source-types.ts';
 
 /** The cells of the table rows of a page, or of one of its sections. */
 async function rowsOf(path: string, section?: string): Promise<readonly (readonly string[])[]> {

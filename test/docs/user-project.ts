@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { entryPointsDir } from '../support/compiled.js';
+import { DIST } from '../support/built.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const execute = promisify(execFile);
@@ -24,13 +24,9 @@ const STRICT = {
   skipLibCheck: true,
 };
 
-interface Exported {
-  readonly types: string;
-}
-
 /**
- * A project of a user's, who has this library installed as it is now: its types from src/, its code compiled from it.
- * Below node_modules, so that it finds what this project has installed.
+ * A user's project, with the built package installed.
+ * It is below node_modules, so that it finds what this project has installed.
  */
 export class UserProject implements AsyncDisposable {
   readonly folder: string;
@@ -47,14 +43,14 @@ export class UserProject implements AsyncDisposable {
     const installed = join(folder, 'node_modules/graft-election');
     await mkdir(installed, { recursive: true });
     await symlink(join(root, 'package.json'), join(installed, 'package.json'));
-    await symlink(await entryPointsDir(), join(installed, 'dist'));
+    await symlink(DIST, join(installed, 'dist'));
     return new UserProject(folder);
   }
 
   /** What the compiler has to say about `programs`, by file name; nothing when they are right. */
   async complaints(programs: ReadonlyMap<string, string>): Promise<string> {
     const home = await this.#write('checked', programs);
-    const compilerOptions = { ...STRICT, noEmit: true, paths: await this.#paths() };
+    const compilerOptions = { ...STRICT, noEmit: true };
     return await this.#compile(home, { compilerOptions, files: [...programs.keys()] });
   }
 
@@ -97,19 +93,5 @@ export class UserProject implements AsyncDisposable {
       if (error instanceof Error && 'stdout' in error && error.stdout !== '') return String(error.stdout);
       throw error;
     }
-  }
-
-  /** Where each subpath that the package exports has its types here. */
-  async #paths(): Promise<Record<string, readonly string[]>> {
-    const manifest: { readonly exports: Readonly<Record<string, string | Exported>> } = JSON.parse(
-      await readFile(join(root, 'package.json'), 'utf8'),
-    );
-    return Object.fromEntries(
-      Object.entries(manifest.exports).flatMap(([subpath, entry]) => {
-        if (typeof entry === 'string') return [];
-        const source = entry.types.replace('./dist/', 'src/').replace(/\.d\.ts$/, '.ts');
-        return [[subpath.replace('.', 'graft-election'), [join(root, source)]]];
-      }),
-    );
   }
 }

@@ -47,8 +47,10 @@ test.each([
   expect(canSpawn(code)).toBe(expected);
 });
 
-test('the harness loads in an empty clone, and as a copy beside compiled code', () => {
-  const imports = filesIn('scripts/harness').flatMap((path) => read(path).match(/(?<= from ')[^']+/g) ?? []);
+test('the harness loads in an empty clone', () => {
+  const imports = ['scripts/harness', 'scripts/install']
+    .flatMap(filesIn)
+    .flatMap((path) => read(path).match(/(?<= from ')[^']+/g) ?? []);
   expect(imports).toContain('./subprocess.mjs');
-  expect(imports.filter((specifier) => !/^(?:node:|\.\/)/.test(specifier))).toEqual([]);
+  expect(imports.filter((specifier) => !/^(?:node:|\.\/|\.\.\/(?:harness|install)\/)/.test(specifier))).toEqual([]);
 });

@@ -1,7 +1,7 @@
 // A copy that has many commands to apply (docs/internals/groups.md, rules G13 and G28), in simulated time.
 import { expect, test } from 'vitest';
-import { Replica } from '../../src/replica/index.js';
-import { Hosts } from './hosts.js';
+import { Replica } from '../../src/replica/index.ts';
+import { Hosts } from './hosts.ts';
 
 const COMMAND_MS = 20;
 /** It takes a slow host 12 s. */

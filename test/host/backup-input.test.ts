@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ReplicaHost, ReplicatedMap } from '../../src/replica/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
-import { QUICK } from '../cli/backup/stage.js';
-import { scratchDirectory } from '../storage/scratch.js';
-import { Hosts } from './hosts.js';
+import { ReplicaHost, ReplicatedMap } from '../../src/replica/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.ts';
+import { QUICK } from '../cli/backup/stage.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
+import { Hosts } from './hosts.ts';
 
 test('a group is restored from gzipped bytes, and from a pipe, which can be read only once', async () => {
-  const folder = await scratchDirectory();
+  const folder = scratchDirectory();
   await using host = await ReplicaHost.start({
     ...{
       ...QUICK,

@@ -1,8 +1,8 @@
 // How a lane packs and unpacks the frames of its groups (rule G4, bundles).
 import { expect, test } from 'vitest';
-import { BundleLane } from '../../src/host/links/bundles.js';
-import { decodeBundle } from '../../src/host/wire/codec.js';
-import { SimulatedClock } from '../../src/testing/index.js';
+import { BundleLane } from '../../src/host/links/bundles.ts';
+import { decodeBundle } from '../../src/host/wire/codec.ts';
+import { SimulatedClock } from '../../src/testing/index.ts';
 
 /** Opens a lane on a channel with these properties, which hands each published bundle back to it. */
 async function openLane(properties = {}) {

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../src/runtime/clock.js';
-import type { NodeClock } from '../../src/testing/index.js';
+import type { Clock, Timer } from '../../src/runtime/clock.ts';
+import type { NodeClock } from '../../src/testing/index.ts';
 
 /** The clock of a process whose work takes time. While it works, it handles no timer and no message. */
 export class BusyClock implements Clock {

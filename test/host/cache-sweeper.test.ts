@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { CacheSweeper } from '../../src/host/capacity/cache-sweeper.js';
-import { SimulatedClock } from '../../src/testing/index.js';
+import { CacheSweeper } from '../../src/host/capacity/cache-sweeper.ts';
+import { SimulatedClock } from '../../src/testing/index.ts';
 
 function sweeperOf(count) {
   const clock = new SimulatedClock();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CallCodec } from '../../src/host/calls/call-codec.js';
+import { CallCodec } from '../../src/host/calls/call-codec.ts';
 
 const codec = new CallCodec({ maxPayloadBytes: 65_536 });
 const message = 'https://rates.example/?key=hunter2 failed';

@@ -4,12 +4,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../scripts/harness/ports.mjs';
-import { ReplicaHost } from '../../src/replica/index.js';
-import { GrpcRpcDriver } from '../../src/transport/grpc/index.js';
-import { HttpRpcDriver } from '../../src/transport/http/index.js';
-import { NatsRpcDriver } from '../../src/transport/nats/index.js';
-import { PATIENT_TIMINGS } from '../docs/patient-timings.js';
-import { scratchDirectory } from '../storage/scratch.js';
+import { ReplicaHost } from '../../src/replica/index.ts';
+import { GrpcRpcDriver } from '../../src/transport/grpc/index.ts';
+import { HttpRpcDriver } from '../../src/transport/http/index.ts';
+import { NatsRpcDriver } from '../../src/transport/nats/index.ts';
+import { PATIENT_TIMINGS } from '../docs/patient-timings.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
 
 const IDS = ['a', 'b', 'c', 'd'];
 const WAIT = { timeout: 30_000, interval: 50 };
@@ -34,7 +34,7 @@ test.each([
   ['HTTP', () => overPeers(HttpRpcDriver, 'http')],
   ['gRPC', () => overPeers(GrpcRpcDriver, 'grpc')],
 ])('over %s, each call runs once while its group moves and the serving host closes', async (_name, connect) => {
-  const [createDriver, folder] = [await connect(), await scratchDirectory()];
+  const [createDriver, folder] = [await connect(), scratchDirectory()];
   const start = async (id) => {
     const host = await ReplicaHost.start({
       ...{

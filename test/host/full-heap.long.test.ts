@@ -1,22 +1,13 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { expect, onTestFinished, test } from 'vitest';
-import { compiledSourceDir } from '../support/compiled.js';
+import { expect, test } from 'vitest';
+import { DIST } from '../support/built.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
 
 async function outputOf(program: string, flags: string[], ...more: string[]): Promise<string[]> {
-  const directory = await mkdtemp(join(tmpdir(), 'graft-heap-'));
-  onTestFinished(() => rm(directory, { recursive: true }));
-  const args = [
-    ...flags,
-    fileURLToPath(new URL(program, import.meta.url)),
-    await compiledSourceDir(),
-    directory,
-    ...more,
-  ];
+  const directory = scratchDirectory();
+  const args = [...flags, fileURLToPath(new URL(program, import.meta.url)), DIST, directory, ...more];
   const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 280_000 });
   return stdout.trim().split('\n');
 }

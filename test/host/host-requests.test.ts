@@ -1,10 +1,10 @@
 // Requests between hosts (docs/internals/groups.md, rule G28), over a channel whose every delivery the test decides.
 import { afterEach, expect, test, vi } from 'vitest';
-import { HostRequests, notRun } from '../../src/host/links/host-requests.js';
-import { RequestSessions } from '../../src/host/links/request-sessions.js';
-import { SessionOutbox } from '../../src/host/links/session-outbox.js';
-import { decodeSessionMessage, encodeSessionMessage, SESSION_SLOTS } from '../../src/host/wire/codec.js';
-import { seededRng } from '../../src/testing/index.js';
+import { HostRequests, notRun } from '../../src/host/links/host-requests.ts';
+import { RequestSessions } from '../../src/host/links/request-sessions.ts';
+import { SessionOutbox } from '../../src/host/links/session-outbox.ts';
+import { decodeSessionMessage, encodeSessionMessage, SESSION_SLOTS } from '../../src/host/wire/codec.ts';
+import { seededRng } from '../../src/testing/index.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,8 +1,8 @@
 // A ReplicaHost as its user meets it (docs/internals/groups.md).
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
-import { Replica, ReplicatedMap } from '../../src/replica/index.js';
-import { Hosts } from './hosts.js';
+import { Replica, ReplicatedMap } from '../../src/replica/index.ts';
+import { Hosts } from './hosts.ts';
 
 const leading = (hosts) => hosts.ids.map((id) => hosts.host(id).status().leading);
 

@@ -1,6 +1,6 @@
 // Hosts on a network, disks and clocks in memory, in simulated time.
 import { onTestFinished } from 'vitest';
-import { ReplicaHost, ReplicatedMap } from '../../src/replica/index.js';
+import { ReplicaHost, ReplicatedMap } from '../../src/replica/index.ts';
 import {
   MemoryNetwork,
   MockRpcDriver,
@@ -8,8 +8,8 @@ import {
   SimulatedClock,
   SimulatedHostStorage,
   seededRng,
-} from '../../src/testing/index.js';
-import { BusyClock } from './busy-clock.js';
+} from '../../src/testing/index.ts';
+import { BusyClock } from './busy-clock.ts';
 
 /** A `start` function whose maps have the property `driver`, through which a test reaches the inside of a group. */
 export async function startKeepingDriver(options) {

@@ -1,9 +1,9 @@
 // A host keeps its copies in line with the catalogue, without any request (docs/internals/groups.md, rules G2 and G17).
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
-import { GraftError } from '../../src/base/errors.js';
-import { ReplicatedMap } from '../../src/replica/index.js';
-import { Hosts } from './hosts.js';
+import { GraftError } from '../../src/base/errors.ts';
+import { ReplicatedMap } from '../../src/replica/index.ts';
+import { Hosts } from './hosts.ts';
 
 test('a copy that is moved away while it joins stops asking, and is deleted', async () => {
   const hosts = await Hosts.start();

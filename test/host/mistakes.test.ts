@@ -1,9 +1,9 @@
 // Wrong uses of a host get an error that says what to do, and do no harm.
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Replica, ReplicatedMap } from '../../src/replica/index.js';
-import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
-import { MockRpcDriver, NodeClock, seededRng } from '../../src/testing/index.js';
-import { Hosts } from './hosts.js';
+import { Replica, ReplicatedMap } from '../../src/replica/index.ts';
+import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.ts';
+import { MockRpcDriver, NodeClock, seededRng } from '../../src/testing/index.ts';
+import { Hosts } from './hosts.ts';
 
 const counter = (step = 1) => {
   let count = 0;

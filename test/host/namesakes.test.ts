@@ -1,7 +1,7 @@
 // Groups that follow each other under one name (docs/internals/groups.md, rules G2 and G3).
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { Hosts } from './hosts.js';
+import { Hosts } from './hosts.ts';
 
 /** Elects a few leaders of a group, and returns the last token. */
 async function tokenAfterElections(hosts, name) {

@@ -1,6 +1,6 @@
 // The number of turns follows the delay of the beats (docs/internals/groups.md, rule G11, rationing).
 import { expect, test } from 'vitest';
-import { HostPace, MAX_SLOTS } from '../../src/host/capacity/pace.js';
+import { HostPace, MAX_SLOTS } from '../../src/host/capacity/pace.ts';
 
 /** Sends a beat to b every 100 ms, which is answered after `roundTripMs`, or never. */
 class Link {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Hosts } from './hosts.js';
+import { Hosts } from './hosts.ts';
 
 test('a replaced host closes when it boots, and its replacement goes on with all groups', async () => {
   const hosts = await Hosts.start();

@@ -1,11 +1,11 @@
 // Work for all groups of a host must leave time for its beats (docs/internals/groups.md, rule G11, rationing).
 import { afterEach, expect, test, vi } from 'vitest';
-import { Reconciler } from '../../src/host/catalogue/reconciler.js';
-import { HostShell } from '../../src/host/host-shell.js';
-import { FrameInbox } from '../../src/host/links/frame-inbox.js';
-import { NodeClock, SimulatedClock } from '../../src/testing/index.js';
-import { BusyClock } from './busy-clock.js';
-import { Hosts } from './hosts.js';
+import { Reconciler } from '../../src/host/catalogue/reconciler.ts';
+import { HostShell } from '../../src/host/host-shell.ts';
+import { FrameInbox } from '../../src/host/links/frame-inbox.ts';
+import { NodeClock, SimulatedClock } from '../../src/testing/index.ts';
+import { BusyClock } from './busy-clock.ts';
+import { Hosts } from './hosts.ts';
 
 const GROUPS = 12;
 

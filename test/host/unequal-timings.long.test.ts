@@ -1,11 +1,11 @@
 // Hosts whose timings differ, or change at a restart (rules 7, 8, G3 and G7).
 import { buffer } from 'node:stream/consumers';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Sleep } from '../../src/election/core/sleep.js';
-import { VoterState } from '../../src/election/core/voter-state.js';
-import { GroupView } from '../../src/host/storage/group-view.js';
-import { ReplicaControl } from '../../src/replica/replica-control.js';
-import { Hosts } from './hosts.js';
+import { Sleep } from '../../src/election/core/sleep.ts';
+import { VoterState } from '../../src/election/core/voter-state.ts';
+import { GroupView } from '../../src/host/storage/group-view.ts';
+import { ReplicaControl } from '../../src/replica/replica-control.ts';
+import { Hosts } from './hosts.ts';
 
 const SHORT = { timings: 'default' };
 const LONG = { timings: 'relaxed' };

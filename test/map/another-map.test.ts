@@ -1,8 +1,8 @@
 // Rule 50, change history: a version of one map means nothing to another map of the same name.
 import { afterEach, expect, test, vi } from 'vitest';
-import { MachineVersions } from '../../src/replica/core/raft/machine-versions.js';
-import { seededRng } from '../../src/testing/index.js';
-import { Cluster } from '../replica/members/cluster.js';
+import { MachineVersions } from '../../src/replica/core/raft/machine-versions.ts';
+import { seededRng } from '../../src/testing/index.ts';
+import { Cluster } from '../replica/members/cluster.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

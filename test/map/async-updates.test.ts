@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimulatedMaps } from './simulated-maps.js';
+import { SimulatedMaps } from './simulated-maps.ts';
 
 async function start() {
   const world = new SimulatedMaps();

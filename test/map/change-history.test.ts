@@ -1,9 +1,9 @@
 // Rule 50, change history.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { ChangeHistory } from '../../src/map/change-history.js';
-import { openChangeFeed } from '../../src/map/change-readers.js';
-import { MapMachine } from '../../src/map/map-machine.js';
-import { Cluster, isLog } from '../replica/members/cluster.js';
+import { ChangeHistory } from '../../src/map/change-history.ts';
+import { openChangeFeed } from '../../src/map/change-readers.ts';
+import { MapMachine } from '../../src/map/map-machine.ts';
+import { Cluster, isLog } from '../replica/members/cluster.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

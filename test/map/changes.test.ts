@@ -1,7 +1,7 @@
 // Readers of changes() hear of each change once it is new, and never wait in vain.
 import { expect, test } from 'vitest';
-import type { ReplicatedMap } from '../../src/replica/index.js';
-import { SimulatedMaps } from './simulated-maps.js';
+import type { ReplicatedMap } from '../../src/replica/index.ts';
+import { SimulatedMaps } from './simulated-maps.ts';
 
 /** Starts the map anew on the machine of a follower, which has three old changes in its log. */
 async function startedAgain(world: SimulatedMaps) {

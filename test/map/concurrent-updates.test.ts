@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { MapStore } from '../../src/map/map-store.js';
-import { SimulatedMaps } from './simulated-maps.js';
+import { MapStore } from '../../src/map/map-store.ts';
+import { SimulatedMaps } from './simulated-maps.ts';
 
 const times = (length, call) => Array.from({ length }, (_, at) => call(at));
 const increment = (count) => count + 1;

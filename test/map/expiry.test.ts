@@ -1,9 +1,9 @@
 // Rule 49, expiry.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { ExpiryClock, ExpiryTimer } from '../../src/map/expiry.js';
-import { MapMachine } from '../../src/map/map-machine.js';
-import { MapStore } from '../../src/map/map-store.js';
-import { Cluster, type Member, type StartOptions } from '../replica/members/cluster.js';
+import { ExpiryClock, ExpiryTimer } from '../../src/map/expiry.ts';
+import { MapMachine } from '../../src/map/map-machine.ts';
+import { MapStore } from '../../src/map/map-store.ts';
+import { Cluster, type Member, type StartOptions } from '../replica/members/cluster.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

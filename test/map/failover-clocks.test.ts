@@ -1,12 +1,12 @@
 // Rule 49, expiry: a failover never shortens the life of a key, and lengthens it by about the time without a leader.
 // quiet-map.test.ts has the commands that record the time, and `npm run simulate -- --lifetimes` mixes these stories.
 import { afterEach, expect, test, vi } from 'vitest';
-import { DateProbe } from '../../src/map/date-probe.js';
-import { ExpiryTimer } from '../../src/map/expiry.js';
-import { LeaderDate } from '../../src/replica/requests/leader-date.js';
-import { Proposals } from '../../src/replica/requests/proposals.js';
-import { Cluster, isLog, type Member } from '../replica/members/cluster.js';
-import { clockWithWrongDate } from '../support/settable-clock.js';
+import { DateProbe } from '../../src/map/date-probe.ts';
+import { ExpiryTimer } from '../../src/map/expiry.ts';
+import { LeaderDate } from '../../src/replica/requests/leader-date.ts';
+import { Proposals } from '../../src/replica/requests/proposals.ts';
+import { Cluster, isLog, type Member } from '../replica/members/cluster.ts';
+import { clockWithWrongDate } from '../support/settable-clock.ts';
 
 const TTL_MS = 200_000;
 const QUIET_MS = 100_000;

@@ -1,9 +1,9 @@
 // Rule 48, map size: lifetimes and the order of writes at the limit.
 import { afterEach, expect, test, vi } from 'vitest';
-import { MapMachine } from '../../src/map/map-machine.js';
-import { MapStore } from '../../src/map/map-store.js';
-import { Cluster, codeOf } from '../replica/members/cluster.js';
-import { loneStore } from '../support/lone-store.js';
+import { MapMachine } from '../../src/map/map-machine.ts';
+import { MapStore } from '../../src/map/map-store.ts';
+import { Cluster, codeOf } from '../replica/members/cluster.ts';
+import { loneStore } from '../support/lone-store.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

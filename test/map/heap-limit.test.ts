@@ -1,19 +1,17 @@
 // The limit of V8's old generation, however the heap was sized, on real processes.
 import { execFileSync } from 'node:child_process';
 import { totalmem } from 'node:os';
-import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
-import { compiledSourceDir } from '../support/compiled.js';
 
 const MIB = 1_048_576;
 
 /** Returns sizes in MiB, from a worker if it has `resourceLimits`. */
 async function sizesWith(flags: string, resourceLimits?: object) {
-  const folder = pathToFileURL(await compiledSourceDir());
+  const folder = new URL('../../src', import.meta.url);
   const report = `(async () => {
     const young = require('node:v8').getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
-    const { HeapGauge } = await import('${folder}/host/capacity/heap-gauge.js');
-    const { defaultMaxBytes } = await import('${folder}/map/map-size.js');
+    const { HeapGauge } = await import('${folder}/host/capacity/heap-gauge.ts');
+    const { defaultMaxBytes } = await import('${folder}/map/map-size.ts');
     const gauge = new HeapGauge({});
     gauge.close();
     console.log([gauge.read().limitBytes, defaultMaxBytes(), young.space_used_size + young.space_available_size].join());

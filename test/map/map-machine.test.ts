@@ -1,10 +1,10 @@
 // The map's state machine, compared with a naive model and with release 03c27d7.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import type { MapCommand, MapWrite } from '../../src/map/commands.js';
-import { MapMachine } from '../../src/map/map-machine.js';
-import { RetentionMeter } from '../../src/map/map-state.js';
-import { seededRng } from '../../src/testing/index.js';
-import { rounds } from '../support/rounds.js';
+import type { MapCommand, MapWrite } from '../../src/map/commands.ts';
+import { MapMachine } from '../../src/map/map-machine.ts';
+import { RetentionMeter } from '../../src/map/map-state.ts';
+import { seededRng } from '../../src/testing/index.ts';
+import { rounds } from '../support/rounds.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

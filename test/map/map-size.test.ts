@@ -1,9 +1,9 @@
 // Rule 48, map size.
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { MapMachine } from '../../src/map/map-machine.js';
-import { defaultMaxBytes, freezeAndMeasure } from '../../src/map/map-size.js';
-import { MachineVersions } from '../../src/replica/core/raft/machine-versions.js';
-import { Cluster, codeOf, type Member } from '../replica/members/cluster.js';
+import { MapMachine } from '../../src/map/map-machine.ts';
+import { defaultMaxBytes, freezeAndMeasure } from '../../src/map/map-size.ts';
+import { MachineVersions } from '../../src/replica/core/raft/machine-versions.ts';
+import { Cluster, codeOf, type Member } from '../replica/members/cluster.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

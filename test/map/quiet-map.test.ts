@@ -1,9 +1,9 @@
 // Rule 49, expiry: what a quiet map writes to record the time, and how long its keys live across restarts.
 import { afterEach, expect, test, vi } from 'vitest';
-import { ExpiryTimer } from '../../src/map/expiry.js';
-import { ReplicatedMap } from '../../src/replica/index.js';
-import { Cluster } from '../replica/members/cluster.js';
-import { clockWithWrongDate } from '../support/settable-clock.js';
+import { ExpiryTimer } from '../../src/map/expiry.ts';
+import { ReplicatedMap } from '../../src/replica/index.ts';
+import { Cluster } from '../replica/members/cluster.ts';
+import { clockWithWrongDate } from '../support/settable-clock.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;

@@ -1,9 +1,9 @@
 // Rule 53, write ids: the table of receipts, alone and in the state machine. GRAFT_SEEDS=20000 tries more worlds.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Receipts } from '../../src/map/receipts.js';
-import { loneStore } from '../support/lone-store.js';
-import { rounds } from '../support/rounds.js';
-import { seededRandom } from '../support/seeded-random.js';
+import { Receipts } from '../../src/map/receipts.ts';
+import { loneStore } from '../support/lone-store.ts';
+import { rounds } from '../support/rounds.ts';
+import { seededRandom } from '../support/seeded-random.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,9 +1,9 @@
 // Rule 43, recovery: the date of the machine that recovers a map does not expire its keys.
 import { afterEach, expect, test, vi } from 'vitest';
-import { MachineVersions } from '../../src/replica/core/raft/machine-versions.js';
-import { forceNewCluster } from '../../src/replica/index.js';
-import { Cluster } from '../replica/members/cluster.js';
-import { clockWithWrongDate } from '../support/settable-clock.js';
+import { MachineVersions } from '../../src/replica/core/raft/machine-versions.ts';
+import { forceNewCluster } from '../../src/replica/index.ts';
+import { Cluster } from '../replica/members/cluster.ts';
+import { clockWithWrongDate } from '../support/settable-clock.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

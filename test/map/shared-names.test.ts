@@ -1,9 +1,9 @@
 // Rule 48, map size: the default limit allows for property names that V8 stores once.
 import { afterEach, expect, test, vi } from 'vitest';
-import { MapStore } from '../../src/map/map-store.js';
-import { SharedNames } from '../../src/map/shared-names.js';
-import { Cluster } from '../replica/members/cluster.js';
-import { loneStore } from '../support/lone-store.js';
+import { MapStore } from '../../src/map/map-store.ts';
+import { SharedNames } from '../../src/map/shared-names.ts';
+import { Cluster } from '../replica/members/cluster.ts';
+import { loneStore } from '../support/lone-store.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,7 +1,7 @@
-import { parseClusterName, parseNodeId } from '../../src/base/names.js';
-import { type LogPorts, type LogStorage, ReplicatedMap, type StoredLog } from '../../src/replica/index.js';
-import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
-import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../src/testing/index.js';
+import { parseClusterName, parseNodeId } from '../../src/base/names.ts';
+import { type LogPorts, type LogStorage, ReplicatedMap, type StoredLog } from '../../src/replica/index.ts';
+import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.ts';
+import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../src/testing/index.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 const LIMIT_MS = 20_000;

@@ -1,6 +1,6 @@
 // Rule 28, snapshots: heartbeats pass only between chunks, so no chunk of a map may be long.
 import { expect, test } from 'vitest';
-import { MapMachine } from '../../src/map/map-machine.js';
+import { MapMachine } from '../../src/map/map-machine.ts';
 
 test.each([
   [0, 0],

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { SortedTree } from '../../src/map/sorted-tree.js';
-import { seededRng } from '../../src/testing/index.js';
-import { rounds } from '../support/rounds.js';
+import { SortedTree } from '../../src/map/sorted-tree.ts';
+import { seededRng } from '../../src/testing/index.ts';
+import { rounds } from '../support/rounds.ts';
 
 interface Item {
   readonly rank: number;

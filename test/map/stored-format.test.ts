@@ -1,21 +1,20 @@
 // Maps of each machine version open in this release. The READMEs in test/fixtures/stored-map-* describe them.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, onTestFinished, test } from 'vitest';
-import { KvAccess } from '../../src/kv/server/kv-access.js';
-import { KvServer } from '../../src/kv/server/kv-server.js';
-import { MapStore } from '../../src/map/map-store.js';
-import { ReplicatedMap } from '../../src/replica/index.js';
-import { systemClock } from '../../src/runtime/clock.js';
-import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
+import { expect, test } from 'vitest';
+import { KvAccess } from '../../src/kv/server/kv-access.ts';
+import { KvServer } from '../../src/kv/server/kv-server.ts';
+import { MapStore } from '../../src/map/map-store.ts';
+import { ReplicatedMap } from '../../src/replica/index.ts';
+import { systemClock } from '../../src/runtime/clock.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
 
 function unpack(version: number) {
   const fixture = fileURLToPath(new URL(`../fixtures/stored-map-${version}`, import.meta.url));
-  const root = mkdtempSync(join(tmpdir(), 'graft-map-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = scratchDirectory();
   execFileSync('tar', ['-xzf', join(fixture, 'map.tar.gz'), '--no-same-owner', '-C', root]);
   const options = {
     id: 'a',

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { MachineVersions } from '../../src/replica/core/raft/machine-versions.js';
-import { Cluster } from '../replica/members/cluster.js';
+import { MachineVersions } from '../../src/replica/core/raft/machine-versions.ts';
+import { Cluster } from '../replica/members/cluster.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { Cluster } from '../replica/members/cluster.js';
-import { SimulatedMaps } from './simulated-maps.js';
+import { Cluster } from '../replica/members/cluster.ts';
+import { SimulatedMaps } from './simulated-maps.ts';
 
 test('a value that JSON does not keep is refused, and the key stays as it was', async () => {
   const world = new SimulatedMaps();

@@ -1,14 +1,14 @@
 // Rule 53, write ids: which clusters get machine version 4, and when. GRAFT_SEED=1 GRAFT_SEEDS=20000 tries more upgrades.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { MapMachine } from '../../src/map/map-machine.js';
-import { MapStore } from '../../src/map/map-store.js';
-import { DivergenceCheck } from '../../src/replica/core/raft/divergence.js';
-import { MachineVersions } from '../../src/replica/core/raft/machine-versions.js';
-import { Replica, ReplicatedMap } from '../../src/replica/index.js';
-import { MAP_VERSION } from '../../src/replica/machine/first-index.js';
-import { seededRng } from '../../src/testing/index.js';
-import { Cluster } from '../replica/members/cluster.js';
-import { rounds } from '../support/rounds.js';
+import { MapMachine } from '../../src/map/map-machine.ts';
+import { MapStore } from '../../src/map/map-store.ts';
+import { DivergenceCheck } from '../../src/replica/core/raft/divergence.ts';
+import { MachineVersions } from '../../src/replica/core/raft/machine-versions.ts';
+import { Replica, ReplicatedMap } from '../../src/replica/index.ts';
+import { MAP_VERSION } from '../../src/replica/machine/first-index.ts';
+import { seededRng } from '../../src/testing/index.ts';
+import { Cluster } from '../replica/members/cluster.ts';
+import { rounds } from '../support/rounds.ts';
 
 const FIRST_SEED = Number(process.env['GRAFT_SEED'] ?? 1);
 const SEEDS = Number(process.env['GRAFT_SEEDS'] ?? rounds({ quick: 3, all: 30 }));

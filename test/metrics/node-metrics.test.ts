@@ -1,10 +1,10 @@
 /** docs/operations/monitoring.md: what the metrics of graft-election/metrics say, read through the real prom-client. */
 import * as prom from 'prom-client';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { NodeMetrics } from '../../src/metrics/node-metrics.js';
-import { FaultyLog } from '../election/node/faulty-log.js';
-import { Sim } from '../election/node/sim.js';
-import { type Samples, samplesOf } from './exposition.js';
+import { NodeMetrics } from '../../src/metrics/node-metrics.ts';
+import { FaultyLog } from '../election/node/faulty-log.ts';
+import { Sim } from '../election/node/sim.ts';
+import { type Samples, samplesOf } from './exposition.ts';
 
 interface World {
   readonly sim: Sim;

@@ -1,6 +1,6 @@
 import * as prom from 'prom-client';
 import { expect, test } from 'vitest';
-import { NodeMetrics, PoolMetrics } from '../../src/metrics/index.js';
+import { NodeMetrics, PoolMetrics } from '../../src/metrics/index.ts';
 
 test.each([NodeMetrics, PoolMetrics])(
   'an unknown option is refused before any metric is registered (%#)',

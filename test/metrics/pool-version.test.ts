@@ -1,9 +1,9 @@
 import * as prom from 'prom-client';
 import { expect, test } from 'vitest';
-import { PoolMetrics } from '../../src/metrics/index.js';
-import { Pool } from '../../src/pool/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
-import { VERSION } from '../../src/version.js';
+import { PoolMetrics } from '../../src/metrics/index.ts';
+import { Pool } from '../../src/pool/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.ts';
+import { VERSION } from '../../src/version.ts';
 
 test('a pool member shows its version in its status and its metrics', async () => {
   await using pool = await Pool.join({ name: 'p', member: 'm', rpc: new MockRpcDriver(new MemoryNetwork()) });

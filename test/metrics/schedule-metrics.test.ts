@@ -1,8 +1,8 @@
 // How a schedule's status becomes samples. test/deploy/prometheus/schedules.long.test.ts scrapes real schedules.
 import * as prom from 'prom-client';
 import { expect, test } from 'vitest';
-import { PoolMetrics } from '../../src/metrics/index.js';
-import { samplesOf } from './exposition.js';
+import { PoolMetrics } from '../../src/metrics/index.ts';
+import { samplesOf } from './exposition.ts';
 
 function scraper() {
   const registry = new prom.Registry();

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test, vi } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
-import { scratchDirectory } from '../storage/scratch.js';
+import { scratchDirectory } from '../support/temporary-files.ts';
 
 const BUILD = `
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -61,7 +61,7 @@ async function writeTemplate(folder: string): Promise<void> {
 }
 
 async function stage(): Promise<Stage> {
-  const folder = await scratchDirectory();
+  const folder = scratchDirectory();
   await cp(template, folder, { recursive: true });
   return stageIn(folder);
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { BucketOrphans } from '../../src/pool/client/bucket-orphans.js';
-import { ORPHANED_FOR_MS } from '../../src/pool/core/orphans.js';
-import { encodeRecord } from '../../src/pool/wire/bucket-json.js';
+import { BucketOrphans } from '../../src/pool/client/bucket-orphans.ts';
+import { ORPHANED_FOR_MS } from '../../src/pool/core/orphans.ts';
+import { encodeRecord } from '../../src/pool/wire/bucket-json.ts';
 
 const FOUND = [{ election: 'backup', session: 7 }];
 

@@ -1,9 +1,9 @@
 // A bucket that loses writes or is recreated, and members that remember the record of a schedule.
 import { describe, expect, test } from 'vitest';
-import { BucketScheduleStore } from '../../src/pool/member/bucket-schedule-store.js';
-import { IDENTITY_KEY } from '../../src/pool/wire/bucket-json.js';
-import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
-import { EPOCH_MS } from '../schedule/stage.js';
+import { BucketScheduleStore } from '../../src/pool/member/bucket-schedule-store.ts';
+import { IDENTITY_KEY } from '../../src/pool/wire/bucket-json.ts';
+import { SimulatedClock } from '../../src/testing/clock/simulated-clock.ts';
+import { EPOCH_MS } from '../schedule/stage.ts';
 
 const KEY = 'orders.schedules.report';
 const MISSING = { revision: 0, value: undefined };

@@ -1,8 +1,8 @@
 /** After an exception in its core, a member or voter may be half changed. It stops at once, closes, and says so. */
 import { afterEach, expect, test, vi } from 'vitest';
-import { MemberRules } from '../../src/pool/core/member/member-rules.js';
-import { VoterRules } from '../../src/pool/core/voter/voter-rules.js';
-import { ELECTION, PoolSim } from './pool-sim.js';
+import { MemberRules } from '../../src/pool/core/member/member-rules.ts';
+import { VoterRules } from '../../src/pool/core/voter/voter-rules.ts';
+import { ELECTION, PoolSim } from './pool-sim.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

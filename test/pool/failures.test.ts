@@ -1,9 +1,9 @@
 /** The errors of a pool: each begins with the problem, and causes no other damage. */
 import { describe, expect, test } from 'vitest';
-import { GraftError } from '../../src/base/errors.js';
-import { MemoryJournal, Pool, Voter } from '../../src/pool/index.js';
-import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
-import { ELECTION, PoolSim, VOTERS } from './pool-sim.js';
+import { GraftError } from '../../src/base/errors.ts';
+import { MemoryJournal, Pool, Voter } from '../../src/pool/index.ts';
+import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.ts';
+import { ELECTION, PoolSim, VOTERS } from './pool-sim.ts';
 
 /** A journal whose disk can refuse writes. */
 class FullJournal extends MemoryJournal {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { builtRelease } from '../../scripts/build/built-release.mjs';
-import { CURRENT, type PoolLibrary, Service } from '../verification/simulation/balance/service.js';
+import { CURRENT, type PoolLibrary, Service } from '../verification/simulation/balance/service.ts';
 
 const libraries: Record<string, PoolLibrary> = { new: CURRENT };
 beforeAll(async () => {

@@ -1,13 +1,13 @@
 // docs/operations/health.md, "Work without a candidate": graft status over a real server, on each backend.
 import { connect } from 'nats';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { MemoryJournal, Pool, Voter } from '../../src/pool/index.js';
-import { NatsRpcDriver } from '../../src/transport/nats/index.js';
-import { graftHere } from '../cli/graft-here.js';
-import { JetstreamCluster } from '../support/jetstream-cluster.js';
-import { POOL_BACKENDS, usePoolBackends } from '../support/pool-backends.js';
-import { Link } from '../verification/chaos/link.js';
-import { Job } from './pool-sim.js';
+import { MemoryJournal, Pool, Voter } from '../../src/pool/index.ts';
+import { NatsRpcDriver } from '../../src/transport/nats/index.ts';
+import { graftHere } from '../cli/graft-here.ts';
+import { JetstreamCluster } from '../support/jetstream-cluster.ts';
+import { POOL_BACKENDS, usePoolBackends } from '../support/pool-backends.ts';
+import { Link } from '../verification/chaos/link.ts';
+import { Job } from './pool-sim.ts';
 
 const { work } = new Job();
 const ignore = () => undefined;

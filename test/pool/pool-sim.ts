@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import type { GraftError } from '../../src/base/errors.js';
+import type { GraftError } from '../../src/base/errors.ts';
 import {
   MemoryJournal,
   Pool,
@@ -7,12 +7,12 @@ import {
   Voter,
   type VoterStartOptions,
   type Work,
-} from '../../src/pool/index.js';
-import { NodeClock } from '../../src/testing/clock/node-clock.js';
-import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
-import { MemoryNetwork } from '../../src/testing/network/memory-network.js';
-import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
-import { seededRng } from '../../src/testing/random.js';
+} from '../../src/pool/index.ts';
+import { NodeClock } from '../../src/testing/clock/node-clock.ts';
+import { SimulatedClock } from '../../src/testing/clock/simulated-clock.ts';
+import { MemoryNetwork } from '../../src/testing/network/memory-network.ts';
+import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.ts';
+import { seededRng } from '../../src/testing/random.ts';
 
 export const VOTERS = ['v1', 'v2', 'v3'] as const;
 export const ELECTION = 'nightly';

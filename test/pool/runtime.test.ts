@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { MemoryJournal } from '../../src/pool/index.js';
-import { parsePoolOptions } from '../../src/pool/member/options.js';
-import { parseVoterOptions } from '../../src/pool/voter/options.js';
-import { Runtime, SharedParts } from '../../src/runtime/runtime.js';
-import { SimulatedClock } from '../../src/testing/index.js';
+import { MemoryJournal } from '../../src/pool/index.ts';
+import { parsePoolOptions } from '../../src/pool/member/options.ts';
+import { parseVoterOptions } from '../../src/pool/voter/options.ts';
+import { Runtime, SharedParts } from '../../src/runtime/runtime.ts';
+import { SimulatedClock } from '../../src/testing/index.ts';
 
 const driverWith = (shared?: unknown) => ({ shared, openChannel: () => Promise.reject(new Error('not used')) });
 

@@ -2,12 +2,12 @@
 import { pathToFileURL } from 'node:url';
 import { expect, test, vi } from 'vitest';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
-import { MemoryJournal, Voter } from '../../src/pool/index.js';
-import { NatsRpcDriver } from '../../src/transport/nats/index.js';
-import { entryPointsDir } from '../support/compiled.js';
-import { JetstreamCluster } from '../support/jetstream-cluster.js';
-import { startPostgres } from '../support/pool-backends.js';
-import { Link } from '../verification/chaos/link.js';
+import { MemoryJournal, Voter } from '../../src/pool/index.ts';
+import { NatsRpcDriver } from '../../src/transport/nats/index.ts';
+import { DIST } from '../support/built.ts';
+import { JetstreamCluster } from '../support/jetstream-cluster.ts';
+import { startPostgres } from '../support/pool-backends.ts';
+import { Link } from '../verification/chaos/link.ts';
 
 const MEMBER = `
   import { once } from 'node:events';
@@ -44,7 +44,7 @@ test.concurrent.each([
       rpc,
       promiseMs: 1_000,
     });
-    const library = pathToFileURL(await entryPointsDir()).href;
+    const library = pathToFileURL(DIST).href;
     const start = (servers: string) =>
       Subprocess.fork(['--input-type=module', '-e', MEMBER, library, backend, servers], { stdout: 'collect' });
     await using slow = start(url.replace(`:${port}`, `:${link.port}`));

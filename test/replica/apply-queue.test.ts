@@ -1,10 +1,10 @@
 // Rule 27, applying: each replica applies the committed entries, in order, and nothing else.
 
 import { expect, test } from 'vitest';
-import type { LogEntry } from '../../src/replica/core/replication/log.js';
-import { ownLimits } from '../../src/replica/limits/limits.js';
-import { ApplyQueue } from '../../src/replica/machine/apply-queue.js';
-import { SimulatedClock } from '../../src/testing/index.js';
+import type { LogEntry } from '../../src/replica/core/replication/log.ts';
+import { ownLimits } from '../../src/replica/limits/limits.ts';
+import { ApplyQueue } from '../../src/replica/machine/apply-queue.ts';
+import { SimulatedClock } from '../../src/testing/index.ts';
 
 /** A queue whose entries come from a disk that a test lets answer. */
 class QueueOnSlowDisk {

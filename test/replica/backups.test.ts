@@ -1,10 +1,10 @@
 // Rule 42, backups.
 import { afterEach, expect, test, vi } from 'vitest';
-import { Backups } from '../../src/replica/backup/backups.js';
-import type { BackupProgress, SnapshotStream } from '../../src/replica/index.js';
-import { SimulatedMaps } from '../map/simulated-maps.js';
-import { decodeSnapshotFile, splitChunks } from '../support/snapshot-files.js';
-import { SimulatedReplicas, Tally } from '../verification/replica-worlds/simulated-replicas.js';
+import { Backups } from '../../src/replica/backup/backups.ts';
+import type { BackupProgress, SnapshotStream } from '../../src/replica/index.ts';
+import { SimulatedMaps } from '../map/simulated-maps.ts';
+import { decodeSnapshotFile, splitChunks } from '../support/snapshot-files.ts';
+import { SimulatedReplicas, Tally } from '../verification/replica-worlds/simulated-replicas.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

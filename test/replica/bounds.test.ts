@@ -1,14 +1,14 @@
 // Rule 29, bounds: commands that wait are bounded, whatever they wait for.
 
 import { afterEach, expect, test, vi } from 'vitest';
-import { Backpressure, UnappliedBytes } from '../../src/replica/capacity/backpressure.js';
-import type { ReplicaMessage } from '../../src/replica/core/replication/messages.js';
-import { standaloneEnvironment } from '../../src/replica/environment.js';
-import { ownLimits } from '../../src/replica/limits/limits.js';
-import { Proposals } from '../../src/replica/requests/proposals.js';
-import { Reads } from '../../src/replica/requests/reads.js';
-import { SimulatedClock } from '../../src/testing/index.js';
-import { A, B, C, EMPTY_LOG, replicatorOf } from './core/replication/one-replicator.js';
+import { Backpressure, UnappliedBytes } from '../../src/replica/capacity/backpressure.ts';
+import type { ReplicaMessage } from '../../src/replica/core/replication/messages.ts';
+import { standaloneEnvironment } from '../../src/replica/environment.ts';
+import { ownLimits } from '../../src/replica/limits/limits.ts';
+import { Proposals } from '../../src/replica/requests/proposals.ts';
+import { Reads } from '../../src/replica/requests/reads.ts';
+import { SimulatedClock } from '../../src/testing/index.ts';
+import { A, B, C, EMPTY_LOG, replicatorOf } from './core/replication/one-replicator.ts';
 
 const MIB = new Uint8Array(1_048_576);
 

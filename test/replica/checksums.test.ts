@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Checksums } from '../../src/replica/machine/checksums.js';
+import { Checksums } from '../../src/replica/machine/checksums.ts';
 
 test('shrinking keeps the newest checksums and checkpoints, and the window grows again afterwards', () => {
   let last = 0;

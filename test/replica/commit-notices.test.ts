@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type CommitNotice, CommitNotices, NOTICE_DELAY_MS } from '../../src/replica/peers/commit-notices.js';
-import { SimulatedClock } from '../../src/testing/index.js';
-import { A, B, C } from './core/replication/one-replicator.js';
+import { type CommitNotice, CommitNotices, NOTICE_DELAY_MS } from '../../src/replica/peers/commit-notices.ts';
+import { SimulatedClock } from '../../src/testing/index.ts';
+import { A, B, C } from './core/replication/one-replicator.ts';
 
 const request = (commitIndex: number, entries: object[] = []) =>
   ({

@@ -1,8 +1,8 @@
 // The backoff and the waits of `Compactor`. test/replica/core/replication/compaction-plan.test.ts has its decisions.
 import { afterEach, expect, test, vi } from 'vitest';
-import { Compactor } from '../../src/replica/snapshots/compactor.js';
-import { SnapshotTaker } from '../../src/replica/snapshots/snapshots.js';
-import { SimulatedClock } from '../../src/testing/index.js';
+import { Compactor } from '../../src/replica/snapshots/compactor.ts';
+import { SnapshotTaker } from '../../src/replica/snapshots/snapshots.ts';
+import { SimulatedClock } from '../../src/testing/index.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -65,7 +65,7 @@ test.each([
   expect(trim).toHaveBeenCalledTimes(trims);
 });
 
-// test/verification/replica-model/compaction.test.ts checks the limit itself, but not that it gets the replica's state.
+// test/verification/replica-model/compaction.full.test.ts checks the limit itself, but not that it gets the replica's state.
 test.each([
   ['nothing else', {}, 5],
   ['unapplied entries', { applied: 2 }, 2],

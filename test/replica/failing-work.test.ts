@@ -1,8 +1,8 @@
 // Failing work under `lead()` does not leave replicas without a leader (docs/internals/election.md, rule 10).
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { ReplicaShell } from '../../src/replica/replica-shell.js';
-import { Hosts } from '../host/hosts.js';
-import { Cluster } from './members/cluster.js';
+import { ReplicaShell } from '../../src/replica/replica-shell.ts';
+import { Hosts } from '../host/hosts.ts';
+import { Cluster } from './members/cluster.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

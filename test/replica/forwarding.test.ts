@@ -1,6 +1,6 @@
 // Rule 44, requests: `forward: false`.
 import { expect, test } from 'vitest';
-import { SimulatedReplicas } from '../verification/replica-worlds/simulated-replicas.js';
+import { SimulatedReplicas } from '../verification/replica-worlds/simulated-replicas.ts';
 
 test('a follower rejects a proposal and names the leader, and still serves reads', async () => {
   const world = await SimulatedReplicas.start({ forward: false });

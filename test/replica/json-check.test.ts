@@ -2,8 +2,8 @@
 import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
-import { GraftError } from '../../src/base/errors.js';
-import { jsonCodec } from '../../src/replica/machine/json-codec.js';
+import { GraftError } from '../../src/base/errors.ts';
+import { jsonCodec } from '../../src/replica/machine/json-codec.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,9 +1,9 @@
-// Rule 49, expiry: the conditions of `LeaderDate`, each with a mutant. map/clock-steps.test.ts has whole clusters.
+// Rule 49, expiry: the conditions of `LeaderDate`, each with a mutant. map/clock-steps.full.test.ts has whole clusters.
 import { expect, test } from 'vitest';
-import { LeaderDate } from '../../src/replica/requests/leader-date.js';
-import { encodeMachineVersion } from '../../src/replica/wire/codec.js';
-import { SimulatedClock } from '../../src/testing/index.js';
-import { clockWithWrongDate } from '../support/settable-clock.js';
+import { LeaderDate } from '../../src/replica/requests/leader-date.ts';
+import { encodeMachineVersion } from '../../src/replica/wire/codec.ts';
+import { SimulatedClock } from '../../src/testing/index.ts';
+import { clockWithWrongDate } from '../support/settable-clock.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,12 +1,12 @@
 // Rule 32, batches: a request that is abandoned while others are being retried.
 
 import { afterEach, expect, test, vi } from 'vitest';
-import { Backpressure } from '../../src/replica/capacity/backpressure.js';
-import { standaloneEnvironment } from '../../src/replica/environment.js';
-import { ownLimits } from '../../src/replica/limits/limits.js';
-import { LeaderRequests } from '../../src/replica/requests/leader-requests.js';
-import { Proposals } from '../../src/replica/requests/proposals.js';
-import { SimulatedClock } from '../../src/testing/index.js';
+import { Backpressure } from '../../src/replica/capacity/backpressure.ts';
+import { standaloneEnvironment } from '../../src/replica/environment.ts';
+import { ownLimits } from '../../src/replica/limits/limits.ts';
+import { LeaderRequests } from '../../src/replica/requests/leader-requests.ts';
+import { Proposals } from '../../src/replica/requests/proposals.ts';
+import { SimulatedClock } from '../../src/testing/index.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

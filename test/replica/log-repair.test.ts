@@ -1,8 +1,8 @@
 // Rule 30, damage: the conditions of `LogRepair`. Each mutant hides the one fact that a condition depends on.
-// integrity/repair.test.ts has whole clusters.
+// integrity/repair.full.test.ts has whole clusters.
 import { expect, test } from 'vitest';
-import { GraftError } from '../../src/base/errors.js';
-import { LogRepair } from '../../src/replica/snapshots/log-repair.js';
+import { GraftError } from '../../src/base/errors.ts';
+import { LogRepair } from '../../src/replica/snapshots/log-repair.ts';
 
 /** Returns what a replica with the entries after 3 does about each failed read. By default it has applied entry 7. */
 function actionsFor(reads, mutation = {}): string[] {

@@ -2,17 +2,17 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Replica } from '../../src/replica/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
-import { scratchDirectory } from '../storage/scratch.js';
-import { Ledger } from './persistent/ledger.js';
+import { Replica } from '../../src/replica/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
+import { Ledger } from './persistent/ledger.ts';
 
 const counter = (members: object = {}) => ({ apply: () => 1, snapshot: () => [], restore() {}, ...members });
 const ledger = (members: object) => Object.assign(new Ledger(), members);
 const CODEC = { encode: (text) => Buffer.from(text), decode: (bytes) => Buffer.from(bytes).toString() };
 
 async function start(options: object) {
-  const [parent, rpc] = [await scratchDirectory(), new MockRpcDriver(new MemoryNetwork())];
+  const [parent, rpc] = [scratchDirectory(), new MockRpcDriver(new MemoryNetwork())];
   const init = vi.spyOn(rpc, 'init');
   const place = {
     cluster: { name: 'jobs', voters: ['a'] },

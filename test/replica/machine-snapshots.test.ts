@@ -1,12 +1,12 @@
 // Rule 28, snapshots: however a snapshot or a backup ends, the state machine's iterator is closed.
 
 import { expect, test } from 'vitest';
-import { Backups } from '../../src/replica/backup/backups.js';
-import { ownLimits } from '../../src/replica/limits/limits.js';
-import { jsonCodec } from '../../src/replica/machine/json-codec.js';
-import { SnapshotPersistence } from '../../src/replica/machine/persistence.js';
-import { ReplicatedState } from '../../src/replica/machine/replicated-state.js';
-import { SnapshotTaker } from '../../src/replica/snapshots/snapshots.js';
+import { Backups } from '../../src/replica/backup/backups.ts';
+import { ownLimits } from '../../src/replica/limits/limits.ts';
+import { jsonCodec } from '../../src/replica/machine/json-codec.ts';
+import { SnapshotPersistence } from '../../src/replica/machine/persistence.ts';
+import { ReplicatedState } from '../../src/replica/machine/replicated-state.ts';
+import { SnapshotTaker } from '../../src/replica/snapshots/snapshots.ts';
 
 const nothing = (): undefined => undefined;
 const succeed = async (): Promise<void> => undefined;

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { parseClusterName } from '../../src/base/names.js';
-import { BundleLane } from '../../src/host/links/bundles.js';
-import { GroupDriver } from '../../src/host/local/group-driver.js';
-import type { AppendRequest, ReplicaMessage } from '../../src/replica/core/replication/messages.js';
-import { ReplicaChannel, type ReplicaChannelOptions } from '../../src/replica/peers/replica-channel.js';
-import { decodeReplicaMessage, encodeReplicaMessage } from '../../src/replica/wire/codec.js';
-import { SimulatedClock } from '../../src/testing/index.js';
-import { A, B, C } from './core/replication/one-replicator.js';
+import { parseClusterName } from '../../src/base/names.ts';
+import { BundleLane } from '../../src/host/links/bundles.ts';
+import { GroupDriver } from '../../src/host/local/group-driver.ts';
+import type { AppendRequest, ReplicaMessage } from '../../src/replica/core/replication/messages.ts';
+import { ReplicaChannel, type ReplicaChannelOptions } from '../../src/replica/peers/replica-channel.ts';
+import { decodeReplicaMessage, encodeReplicaMessage } from '../../src/replica/wire/codec.ts';
+import { SimulatedClock } from '../../src/testing/index.ts';
+import { A, B, C } from './core/replication/one-replicator.ts';
 
 const REQUEST: AppendRequest = {
   kind: 'appendRequest',

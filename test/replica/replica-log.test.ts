@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
-import { parseClusterName, parseNodeId } from '../../src/base/names.js';
-import { ReplicaLog } from '../../src/replica/log/replica-log.js';
-import { readWholeSnapshot, writeSnapshot } from '../../src/replica/storage/snapshot-streams.js';
-import { SimulatedLogStorage, type SimulatedLogStorageOptions } from '../../src/testing/disk/simulated-log-storage.js';
-import { SimulatedClock } from '../../src/testing/index.js';
-import { seededRng } from '../../src/testing/random.js';
+import { parseClusterName, parseNodeId } from '../../src/base/names.ts';
+import { ReplicaLog } from '../../src/replica/log/replica-log.ts';
+import { readWholeSnapshot, writeSnapshot } from '../../src/replica/storage/snapshot-streams.ts';
+import { SimulatedLogStorage, type SimulatedLogStorageOptions } from '../../src/testing/disk/simulated-log-storage.ts';
+import { SimulatedClock } from '../../src/testing/index.ts';
+import { seededRng } from '../../src/testing/random.ts';
 
 const id = parseNodeId('a');
 

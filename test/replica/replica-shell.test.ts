@@ -1,7 +1,7 @@
 // What the shell does around a RaftGroup for the election: it watches writes of term and vote, and waits for held transfers.
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { SimulatedReplicas } from '../verification/replica-worlds/simulated-replicas.js';
+import { SimulatedReplicas } from '../verification/replica-worlds/simulated-replicas.ts';
 
 async function start() {
   const world = await SimulatedReplicas.start();

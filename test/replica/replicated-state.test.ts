@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { jsonCodec } from '../../src/replica/machine/json-codec.js';
-import { type ProposalOutcome, ReplicatedState } from '../../src/replica/machine/replicated-state.js';
-import type { StateMachine } from '../../src/replica/state-machine.js';
-import { encodeCommandBatches } from '../../src/replica/wire/codec.js';
-import { streamOf } from '../support/snapshot-files.js';
+import { jsonCodec } from '../../src/replica/machine/json-codec.ts';
+import { type ProposalOutcome, ReplicatedState } from '../../src/replica/machine/replicated-state.ts';
+import type { StateMachine } from '../../src/replica/state-machine.ts';
+import { encodeCommandBatches } from '../../src/replica/wire/codec.ts';
+import { streamOf } from '../support/snapshot-files.ts';
 
 /** Adds numbers up. Its snapshot is a generator, which does nothing before its first chunk is asked for. */
 class Sum implements StateMachine<number, number> {

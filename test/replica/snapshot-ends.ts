@@ -1,10 +1,10 @@
-import { RAFT_PARTS } from '../../src/replica/core/raft/raft-group.js';
-import { RaftSnapshots } from '../../src/replica/core/raft/snapshots/raft-snapshots.js';
-import { SnapshotPersistence } from '../../src/replica/machine/persistence.js';
-import { SnapshotAlarm } from '../../src/replica/snapshots/snapshot-alarm.js';
-import { SnapshotReceiver } from '../../src/replica/snapshots/snapshot-receiver.js';
-import { SnapshotSender } from '../../src/replica/snapshots/snapshot-sender.js';
-import { StepLoop } from '../../src/runtime/step-loop.js';
+import { RAFT_PARTS } from '../../src/replica/core/raft/raft-group.ts';
+import { RaftSnapshots } from '../../src/replica/core/raft/snapshots/raft-snapshots.ts';
+import { SnapshotPersistence } from '../../src/replica/machine/persistence.ts';
+import { SnapshotAlarm } from '../../src/replica/snapshots/snapshot-alarm.ts';
+import { SnapshotReceiver } from '../../src/replica/snapshots/snapshot-receiver.ts';
+import { SnapshotSender } from '../../src/replica/snapshots/snapshot-sender.ts';
+import { StepLoop } from '../../src/runtime/step-loop.ts';
 
 /** Completes the stand-ins for a replica whose state machine is in memory. */
 export function withPersistence(deps) {

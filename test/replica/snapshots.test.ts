@@ -1,24 +1,24 @@
 // Rule 28, snapshots, and rule 16, one owner.
 
 import { expect, test, vi } from 'vitest';
-import { GraftError } from '../../src/base/errors.js';
-import { parseClusterName } from '../../src/base/names.js';
-import { IncomingSnapshots } from '../../src/replica/core/raft/snapshots/incoming-snapshots.js';
-import type { LogSnapshot } from '../../src/replica/core/replication/log.js';
-import type { SnapshotPart, SnapshotProgress } from '../../src/replica/core/replication/messages.js';
-import { ReplicationState } from '../../src/replica/core/replication/replication-state.js';
-import { ownLimits } from '../../src/replica/limits/limits.js';
-import { ReplicaLog, readContent } from '../../src/replica/log/replica-log.js';
-import { SnapshotTaker } from '../../src/replica/snapshots/snapshots.js';
-import { snapshotStreamsOf, writeSnapshot } from '../../src/replica/storage/snapshot-streams.js';
-import { encodeStateHeader } from '../../src/replica/wire/codec.js';
-import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
-import { SimulatedClock, seededRng } from '../../src/testing/index.js';
-import { entry, LogUser } from '../../src/testing/log-storage-suite/bench.js';
-import { joinChunks } from '../support/snapshot-files.js';
-import { A, B, EMPTY_LOG, replicatorOf } from './core/replication/one-replicator.js';
-import { mutate } from './persistent/ledger.js';
-import { snapshotEnd, withPersistence } from './snapshot-ends.js';
+import { GraftError } from '../../src/base/errors.ts';
+import { parseClusterName } from '../../src/base/names.ts';
+import { IncomingSnapshots } from '../../src/replica/core/raft/snapshots/incoming-snapshots.ts';
+import type { LogSnapshot } from '../../src/replica/core/replication/log.ts';
+import type { SnapshotPart, SnapshotProgress } from '../../src/replica/core/replication/messages.ts';
+import { ReplicationState } from '../../src/replica/core/replication/replication-state.ts';
+import { ownLimits } from '../../src/replica/limits/limits.ts';
+import { ReplicaLog, readContent } from '../../src/replica/log/replica-log.ts';
+import { SnapshotTaker } from '../../src/replica/snapshots/snapshots.ts';
+import { snapshotStreamsOf, writeSnapshot } from '../../src/replica/storage/snapshot-streams.ts';
+import { encodeStateHeader } from '../../src/replica/wire/codec.ts';
+import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.ts';
+import { SimulatedClock, seededRng } from '../../src/testing/index.ts';
+import { entry, LogUser } from '../../src/testing/log-storage-suite/bench.ts';
+import { joinChunks } from '../support/snapshot-files.ts';
+import { A, B, EMPTY_LOG, replicatorOf } from './core/replication/one-replicator.ts';
+import { mutate } from './persistent/ledger.ts';
+import { snapshotEnd, withPersistence } from './snapshot-ends.ts';
 
 const nothing = (): undefined => undefined;
 const NOBODY_BEHIND = { neededAfter: () => Number.POSITIVE_INFINITY };

@@ -1,7 +1,7 @@
 // docs/internals/groups.md, rule G12, bounds.
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { TransferPermits } from '../../src/replica/limits/transfer-permits.js';
+import { TransferPermits } from '../../src/replica/limits/transfer-permits.ts';
 
 test('every receiver has a transfer, at most one has two, and no permit is lost', async () => {
   const steps = fc.array(fc.oneof(fc.constantFrom('a', 'b', 'c'), fc.nat(12)), { size: 'medium' });

@@ -1,22 +1,22 @@
 // Callbacks see the AsyncLocalStorage context in which they were given, whichever call, timer or message triggers them.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterAll, expect, test } from 'vitest';
-import { MemoryLog, Node } from '../../src/index.js';
-import { Replica, ReplicaHost } from '../../src/replica/index.js';
-import { ApplyQueue } from '../../src/replica/machine/apply-queue.js';
-import { MigrationGate } from '../../src/replica/machine/persistent/migration-gate.js';
-import { AsyncContext } from '../../src/runtime/async-context.js';
+import { MemoryLog, Node } from '../../src/index.ts';
+import { Replica, ReplicaHost } from '../../src/replica/index.ts';
+import { ApplyQueue } from '../../src/replica/machine/apply-queue.ts';
+import { MigrationGate } from '../../src/replica/machine/persistent/migration-gate.ts';
+import { AsyncContext } from '../../src/runtime/async-context.ts';
 import {
   MemoryNetwork,
   MockRpcDriver,
   SimulatedClock,
   SimulatedHostStorage,
   seededRng,
-} from '../../src/testing/index.js';
-import { PoolSim } from '../pool/pool-sim.js';
-import { Cluster } from '../replica/members/cluster.js';
-import { mutate } from '../replica/persistent/ledger.js';
-import { every, MemoryStore } from '../schedule/stage.js';
+} from '../../src/testing/index.ts';
+import { PoolSim } from '../pool/pool-sim.ts';
+import { Cluster } from '../replica/members/cluster.ts';
+import { mutate } from '../replica/persistent/ledger.ts';
+import { every, MemoryStore } from '../schedule/stage.ts';
 
 const tenant = new AsyncLocalStorage();
 afterAll(() => tenant.disable());

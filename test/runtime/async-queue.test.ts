@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { AsyncQueue } from '../../src/runtime/async-queue.js';
+import { AsyncQueue } from '../../src/runtime/async-queue.ts';
 
 test('fail() rejects a call that is already waiting, and later ones', async () => {
   const queue = new AsyncQueue<number>({ capacity: 1, overflow: { merge: Math.max }, onEnd: () => undefined });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Attempt, forManyCalls, onAbort } from '../../src/runtime/timeouts.js';
+import { Attempt, forManyCalls, onAbort } from '../../src/runtime/timeouts.ts';
 
 const never = new Promise<never>(() => {});
 

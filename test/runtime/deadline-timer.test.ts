@@ -1,8 +1,8 @@
 /** The event loop blocks between a timer and its look at the clock (docs/internals/election.md, section 2). */
 import { expect, test } from 'vitest';
-import type { Clock } from '../../src/runtime/clock.js';
-import { DeadlineTimer } from '../../src/runtime/deadline-timer.js';
-import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
+import type { Clock } from '../../src/runtime/clock.ts';
+import { DeadlineTimer } from '../../src/runtime/deadline-timer.ts';
+import { SimulatedClock } from '../../src/testing/clock/simulated-clock.ts';
 
 /**
  * Has a deadline at 100 ms and a timeout at 500 ms. The timer fires for the first, and then a block of 600 ms begins.

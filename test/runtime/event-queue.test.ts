@@ -1,7 +1,7 @@
 /** The heap in the simulated clock, compared with a sorted array. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EventQueue, type QueuedEvent } from '../../src/runtime/event-queue.js';
+import { EventQueue, type QueuedEvent } from '../../src/runtime/event-queue.ts';
 
 test('any mix of pushes, removals and pops leaves the queue in the order that a sorted array gives', async () => {
   const step = fc.oneof(

@@ -1,7 +1,7 @@
 /** One timer of the event loop, and one turn, for all nodes of a process. */
 import { describe, expect, test } from 'vitest';
-import { MergedTimers, type NativeTimers } from '../../src/runtime/merged-timers.js';
-import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
+import { MergedTimers, type NativeTimers } from '../../src/runtime/merged-timers.ts';
+import { SimulatedClock } from '../../src/testing/clock/simulated-clock.ts';
 
 /** Merged timers on simulated time, and the number of native timers that they have set. */
 function merged(): { clock: SimulatedClock; timers: MergedTimers; native: { timers: number; turns: number } } {

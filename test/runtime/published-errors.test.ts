@@ -1,11 +1,11 @@
 // What leaves the process has an error's message and the codes of its causes. The local log has the whole text.
 import { expect, test } from 'vitest';
-import { GraftError } from '../../src/base/errors.js';
-import { CallCodec } from '../../src/host/calls/call-codec.js';
-import { MemoryLog, Node } from '../../src/index.js';
-import { lineWriter } from '../../src/runtime/logger.js';
-import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../src/testing/index.js';
-import { every, MemoryStore } from '../schedule/stage.js';
+import { GraftError } from '../../src/base/errors.ts';
+import { CallCodec } from '../../src/host/calls/call-codec.ts';
+import { MemoryLog, Node } from '../../src/index.ts';
+import { lineWriter } from '../../src/runtime/logger.ts';
+import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../src/testing/index.ts';
+import { every, MemoryStore } from '../schedule/stage.ts';
 
 const wrapped = () =>
   new Error('the backup failed', { cause: Object.assign(new Error('dump -pSECRET'), { code: 'EPIPE' }) });

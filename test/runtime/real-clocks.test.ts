@@ -1,17 +1,17 @@
 // A clock is real unless it says that it is simulated, whether or not it watches the event loop.
 import { describe, expect, test } from 'vitest';
-import { MemoryLog, Node } from '../../src/index.js';
-import { ReplicaHost } from '../../src/replica/index.js';
-import { type Clock, steplessClock, systemClock } from '../../src/runtime/clock.js';
-import { NodeClock } from '../../src/testing/clock/node-clock.js';
-import { ServiceClock } from '../../src/testing/engine/machine.js';
+import { MemoryLog, Node } from '../../src/index.ts';
+import { ReplicaHost } from '../../src/replica/index.ts';
+import { type Clock, steplessClock, systemClock } from '../../src/runtime/clock.ts';
+import { NodeClock } from '../../src/testing/clock/node-clock.ts';
+import { ServiceClock } from '../../src/testing/engine/machine.ts';
 import {
   MemoryNetwork,
   MockRpcDriver,
   SimulatedClock,
   SimulatedHostStorage,
   seededRng,
-} from '../../src/testing/index.js';
+} from '../../src/testing/index.ts';
 
 const cluster = { name: 'shop', voters: ['a'] };
 const timings = { electionTimeoutMinMs: 100, electionTimeoutMaxMs: 200, heartbeatIntervalMs: 20 };

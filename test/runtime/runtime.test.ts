@@ -1,10 +1,10 @@
 /** Nodes whose drivers have the same shared parts take one clock, with one timer of the event loop. */
 import { access } from 'node:fs/promises';
 import { expect, test, vi } from 'vitest';
-import { MemoryLog, Node } from '../../src/index.js';
-import { MergedTimers } from '../../src/runtime/merged-timers.js';
-import { Runtime, SharedParts } from '../../src/runtime/runtime.js';
-import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../src/testing/index.js';
+import { MemoryLog, Node } from '../../src/index.ts';
+import { MergedTimers } from '../../src/runtime/merged-timers.ts';
+import { Runtime, SharedParts } from '../../src/runtime/runtime.ts';
+import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../src/testing/index.ts';
 
 test('the users of the same shared parts get one runtime, unless they bring their own clock', () => {
   const [link, other] = [new SharedParts(), new SharedParts()];

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { expect, test, vi } from 'vitest';
-import { ChildSignal, onAbort } from '../../src/runtime/timeouts.js';
+import { ChildSignal, onAbort } from '../../src/runtime/timeouts.ts';
 
 const listenerCount = (signal) => getEventListeners(signal, 'abort').length;
 

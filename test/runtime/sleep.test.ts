@@ -1,13 +1,13 @@
 // sleep() of leader work and scheduled jobs, on each product.
 import { describe, expect, test } from 'vitest';
-import { polling } from '../../examples/recipes/polling.js';
-import type { Leadership, Work } from '../../src/index.js';
-import { PoolWorld } from '../../src/testing/index.js';
-import { Sim } from '../election/node/sim.js';
-import { Hosts } from '../host/hosts.js';
-import { SimulatedMaps } from '../map/simulated-maps.js';
-import { PoolSim } from '../pool/pool-sim.js';
-import { every, MemoryStore } from '../schedule/stage.js';
+import { polling } from '../../examples/recipes/polling.ts';
+import type { Leadership, Work } from '../../src/index.ts';
+import { PoolWorld } from '../../src/testing/index.ts';
+import { Sim } from '../election/node/sim.ts';
+import { Hosts } from '../host/hosts.ts';
+import { SimulatedMaps } from '../map/simulated-maps.ts';
+import { PoolSim } from '../pool/pool-sim.ts';
+import { every, MemoryStore } from '../schedule/stage.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -2,16 +2,16 @@
 import { on } from 'node:events';
 import * as prom from 'prom-client';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { GraftError, MemoryLog, Node } from '../../src/index.js';
-import { NodeMetrics } from '../../src/metrics/index.js';
-import { MemoryJournal, Pool, Voter } from '../../src/pool/index.js';
-import { Replica, ReplicaHost, ReplicatedMap } from '../../src/replica/index.js';
-import { SimulatedHostStorage } from '../../src/testing/disk/simulated-host-storage.js';
-import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.js';
-import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../src/testing/index.js';
-import { seededRng } from '../../src/testing/random.js';
-import { samplesOf } from '../metrics/exposition.js';
-import { LIMIT, Threads } from '../thread/threads.js';
+import { GraftError, MemoryLog, Node } from '../../src/index.ts';
+import { NodeMetrics } from '../../src/metrics/index.ts';
+import { MemoryJournal, Pool, Voter } from '../../src/pool/index.ts';
+import { Replica, ReplicaHost, ReplicatedMap } from '../../src/replica/index.ts';
+import { SimulatedHostStorage } from '../../src/testing/disk/simulated-host-storage.ts';
+import { SimulatedLogStorage } from '../../src/testing/disk/simulated-log-storage.ts';
+import { MemoryNetwork, MockRpcDriver, SimulatedClock } from '../../src/testing/index.ts';
+import { seededRng } from '../../src/testing/random.ts';
+import { samplesOf } from '../metrics/exposition.ts';
+import { LIMIT, Threads } from '../thread/threads.ts';
 
 /** Starts products that are alone in their cluster, and closes them after the test. */
 class Stage {

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { GraftError } from '../../src/base/errors.js';
-import { type StepHandler, StepLoop } from '../../src/runtime/step-loop.js';
-import { SimulatedClock } from '../../src/testing/index.js';
+import { GraftError } from '../../src/base/errors.ts';
+import { type StepHandler, StepLoop } from '../../src/runtime/step-loop.ts';
+import { SimulatedClock } from '../../src/testing/index.ts';
 
 /** A loop whose core returns two effects for each input and wants a deadline at 50 ms. `onEffect` may interfere. */
 function loopWith(onEffect: (effect: string, loop: StepLoop<string, string>) => void = () => undefined) {

@@ -8,7 +8,7 @@ import {
   steplessWallMs,
   UPTIME_STEP_MS,
   uptimeFrom,
-} from '../../src/runtime/machine-clocks.js';
+} from '../../src/runtime/machine-clocks.ts';
 
 /** Uptime is asked twice, and wall time is in whole milliseconds. */
 const ERROR_MS = 2 * UPTIME_STEP_MS + 1;

@@ -1,14 +1,14 @@
 // A seeded simulation of a pool whose scheduled job misbehaves for a while, and is then repaired. Members, voters and the
 // status client are the real ones. A supervisor restarts a member that has crashed.
-import { VoterClient } from '../../src/pool/client/pool-client.js';
-import { poolVerdict } from '../../src/pool/client/pool-verdict.js';
-import { Pool } from '../../src/pool/index.js';
-import { timePassed } from '../../src/runtime/timeouts.js';
-import { NodeClock } from '../../src/testing/clock/node-clock.js';
-import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
-import { seededRng } from '../../src/testing/random.js';
-import { PoolSim, VOTERS } from '../pool/pool-sim.js';
-import { EPOCH_MS, every, MemoryStore, range, secondOf } from './stage.js';
+import { VoterClient } from '../../src/pool/client/pool-client.ts';
+import { poolVerdict } from '../../src/pool/client/pool-verdict.ts';
+import { Pool } from '../../src/pool/index.ts';
+import { timePassed } from '../../src/runtime/timeouts.ts';
+import { NodeClock } from '../../src/testing/clock/node-clock.ts';
+import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.ts';
+import { seededRng } from '../../src/testing/random.ts';
+import { PoolSim, VOTERS } from '../pool/pool-sim.ts';
+import { EPOCH_MS, every, MemoryStore, range, secondOf } from './stage.ts';
 
 export const FAULTS = ['blocks', 'crashes', 'hangs', 'fails on one member', 'fails everywhere'] as const;
 

@@ -1,9 +1,9 @@
 // `schedules` of a pool on voters and of a replica, in simulated time.
 import { expect, test } from 'vitest';
-import { mapScheduleStore } from '../../src/replica/index.js';
-import { SimulatedMaps } from '../map/simulated-maps.js';
-import { PoolSim } from '../pool/pool-sim.js';
-import { EPOCH_MS, every, MemoryStores, secondOf } from './stage.js';
+import { mapScheduleStore } from '../../src/replica/index.ts';
+import { SimulatedMaps } from '../map/simulated-maps.ts';
+import { PoolSim } from '../pool/pool-sim.ts';
+import { EPOCH_MS, every, MemoryStores, secondOf } from './stage.ts';
 
 async function startPool() {
   const [sim, store, seconds, retired] = [new PoolSim(), new MemoryStores(), [] as number[], new AbortController()];

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { entryPointsDir } from '../support/compiled.js';
+import { DIST } from '../support/built.ts';
 
 const REJECT = "Promise.reject(new Error('no mail'))";
 const THROW = "setImmediate(() => { throw new Error('no mail'); })";
@@ -12,7 +12,7 @@ const SCHEDULES = 12;
 
 /** Runs `trigger` while all jobs are running. Prints the crashes that each record has counted, and the listeners left. */
 async function runService(setUp: string, trigger: string) {
-  const dist = pathToFileURL(await entryPointsDir());
+  const dist = pathToFileURL(DIST);
   const program = `
     import { once } from 'node:events';
     import { MemoryLog, Node } from '${dist}/index.js';

@@ -1,7 +1,7 @@
 // An `Intl.DateTimeFormat` costs more than all the rest of a schedule.
 import { Cron } from 'croner';
 import { expect, test, vi } from 'vitest';
-import { parseCron, timetableOf } from '../../src/schedule/cron.js';
+import { parseCron, timetableOf } from '../../src/schedule/cron.ts';
 
 const NOW_MS = Date.UTC(2027, 2, 27, 12);
 

@@ -1,7 +1,7 @@
 import { Cron } from 'croner';
 import { describe, expect, test } from 'vitest';
-import { parseCron, timetableOf } from '../../src/schedule/cron.js';
-import { EPOCH_MS, Stage } from './stage.js';
+import { parseCron, timetableOf } from '../../src/schedule/cron.ts';
+import { EPOCH_MS, Stage } from './stage.ts';
 
 const NOW_MS = Date.parse('2027-02-23T12:00Z');
 

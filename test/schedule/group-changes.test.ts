@@ -1,9 +1,9 @@
 // Groups of schedules whose list or owner changes at an awkward moment, in simulated time.
 import { expect, test } from 'vitest';
-import { timePassed } from '../../src/runtime/timeouts.js';
-import { RunInterrupted } from '../../src/schedule/options.js';
-import { PoolSim } from '../pool/pool-sim.js';
-import { MemoryStores, range, secondOf } from './stage.js';
+import { timePassed } from '../../src/runtime/timeouts.ts';
+import { RunInterrupted } from '../../src/schedule/options.ts';
+import { PoolSim } from '../pool/pool-sim.ts';
+import { MemoryStores, range, secondOf } from './stage.ts';
 
 test('a new pattern takes effect while the record of an interrupted run is being read again', async () => {
   const [sim, records] = [new PoolSim(), new MemoryStores()];

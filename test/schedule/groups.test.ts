@@ -1,15 +1,15 @@
 // Groups of schedules in a pool on voters, in simulated time.
 import { expect, test, vi } from 'vitest';
-import { VoterClient } from '../../src/pool/client/pool-client.js';
-import { poolVerdict } from '../../src/pool/client/pool-verdict.js';
-import { timePassed } from '../../src/runtime/timeouts.js';
-import { electionsOf, shardOf } from '../../src/schedule/group-list.js';
-import { unknownSchedule } from '../../src/schedule/remote-trigger.js';
-import { Scheduler } from '../../src/schedule/scheduler.js';
-import { NodeClock } from '../../src/testing/clock/node-clock.js';
-import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.js';
-import { PoolSim } from '../pool/pool-sim.js';
-import { EPOCH_MS, MemoryStores, range, secondOf } from './stage.js';
+import { VoterClient } from '../../src/pool/client/pool-client.ts';
+import { poolVerdict } from '../../src/pool/client/pool-verdict.ts';
+import { timePassed } from '../../src/runtime/timeouts.ts';
+import { electionsOf, shardOf } from '../../src/schedule/group-list.ts';
+import { unknownSchedule } from '../../src/schedule/remote-trigger.ts';
+import { Scheduler } from '../../src/schedule/scheduler.ts';
+import { NodeClock } from '../../src/testing/clock/node-clock.ts';
+import { MockRpcDriver } from '../../src/testing/network/mock-rpc-driver.ts';
+import { PoolSim } from '../pool/pool-sim.ts';
+import { EPOCH_MS, MemoryStores, range, secondOf } from './stage.ts';
 
 const EVERY_20_S = '*/20 * * * * *';
 const tenants = (count: number) => range(1, count).map((number) => ({ id: `t${number}`, pattern: EVERY_20_S }));

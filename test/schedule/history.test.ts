@@ -1,7 +1,7 @@
 // The past runs in the record, the event `run`, and the name of the schedule in errors.
 import { expect, test } from 'vitest';
-import { MAX_BYTES } from '../../src/schedule/options.js';
-import { EPOCH_MS, every, range, Stage, secondOf } from './stage.js';
+import { MAX_BYTES } from '../../src/schedule/options.ts';
+import { EPOCH_MS, every, range, Stage, secondOf } from './stage.ts';
 
 const LONG_ERROR = 'no mail is sent, '.repeat(20);
 

@@ -1,6 +1,6 @@
 // What the leader does with a request for a manual run.
 import { expect, test } from 'vitest';
-import { every, range, Stage } from './stage.js';
+import { every, range, Stage } from './stage.ts';
 
 async function leading(options = {}, second = 5) {
   const stage = new Stage();

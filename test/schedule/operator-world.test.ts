@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { rounds } from '../support/rounds.js';
-import { MUTANTS, playOperators } from './operator-world.js';
-import { range } from './stage.js';
+import { rounds } from '../support/rounds.ts';
+import { MUTANTS, playOperators } from './operator-world.ts';
+import { range } from './stage.ts';
 
 /** `SCHEDULE_SEEDS=1-20000` plays more. */
 const [first, last] = process.env['SCHEDULE_SEEDS']?.split('-').map(Number) ?? [1, rounds({ quick: 8, all: 100 })];

@@ -1,20 +1,20 @@
 // A seeded simulation of operators who trigger, pause and resume schedules, while leaders crash, are deployed and lose writes.
 // The schedulers, the group, the bucket's store and the callers' retries are the real ones. The bucket and the elections are not.
-import { GraftError } from '../../src/base/errors.js';
-import { BucketScheduleStore } from '../../src/pool/member/bucket-schedule-store.js';
-import { Reporter } from '../../src/runtime/reporter.js';
-import { timePassed } from '../../src/runtime/timeouts.js';
-import { parseLead } from '../../src/runtime/work/lead-options.js';
-import { LeaderTasks } from '../../src/runtime/work/leader-tasks.js';
-import { parseScheduleRecord } from '../../src/schedule/core/record-json.js';
-import { withoutLeader } from '../../src/schedule/direct-access.js';
-import { shardOf } from '../../src/schedule/group-list.js';
-import { triggerOnLeader } from '../../src/schedule/remote-trigger.js';
-import { Schedules } from '../../src/schedule/schedules.js';
-import { NodeClock } from '../../src/testing/clock/node-clock.js';
-import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
-import { seededRng } from '../../src/testing/random.js';
-import { EPOCH_MS, every, range } from './stage.js';
+import { GraftError } from '../../src/base/errors.ts';
+import { BucketScheduleStore } from '../../src/pool/member/bucket-schedule-store.ts';
+import { Reporter } from '../../src/runtime/reporter.ts';
+import { timePassed } from '../../src/runtime/timeouts.ts';
+import { parseLead } from '../../src/runtime/work/lead-options.ts';
+import { LeaderTasks } from '../../src/runtime/work/leader-tasks.ts';
+import { parseScheduleRecord } from '../../src/schedule/core/record-json.ts';
+import { withoutLeader } from '../../src/schedule/direct-access.ts';
+import { shardOf } from '../../src/schedule/group-list.ts';
+import { triggerOnLeader } from '../../src/schedule/remote-trigger.ts';
+import { Schedules } from '../../src/schedule/schedules.ts';
+import { NodeClock } from '../../src/testing/clock/node-clock.ts';
+import { SimulatedClock } from '../../src/testing/clock/simulated-clock.ts';
+import { seededRng } from '../../src/testing/random.ts';
+import { EPOCH_MS, every, range } from './stage.ts';
 
 const NAME = 'digest.acme';
 const KEY = `pool.schedules.${NAME}`;

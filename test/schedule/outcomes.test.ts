@@ -1,7 +1,7 @@
 // Jobs that block, crash their process or fail on one instance: how often they run, and what the status says.
 import { describe, expect, test } from 'vitest';
-import { scheduleFinding } from '../../src/schedule/core/schedule-finding.js';
-import { EPOCH_MS, every, range, Stage } from './stage.js';
+import { scheduleFinding } from '../../src/schedule/core/schedule-finding.ts';
+import { EPOCH_MS, every, range, Stage } from './stage.ts';
 
 const fail = () => Promise.reject(new Error('no space left'));
 const hang = () => new Promise(() => undefined);

@@ -1,9 +1,9 @@
 import { Cron } from 'croner';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Timetable } from '../../src/schedule/core/schedule.js';
-import { nextScheduleStep } from '../../src/schedule/core/schedule-rules.js';
-import { parseCron, timetableOf } from '../../src/schedule/cron.js';
+import type { Timetable } from '../../src/schedule/core/schedule.ts';
+import { nextScheduleStep } from '../../src/schedule/core/schedule-rules.ts';
+import { parseCron, timetableOf } from '../../src/schedule/cron.ts';
 
 function runsOf({ next }: Timetable, from: string, count: number): readonly string[] {
   let atMs = Date.parse(from);

@@ -1,6 +1,6 @@
 // What a pause stops, and what it skips.
 import { expect, test } from 'vitest';
-import { EPOCH_MS, every, Stage } from './stage.js';
+import { EPOCH_MS, every, Stage } from './stage.ts';
 
 const fail = () => Promise.reject(new Error('down'));
 

@@ -1,13 +1,13 @@
 // schedule() on pools with voters, nodes and replicas, in simulated time.
 import { describe, expect, test } from 'vitest';
-import { MemoryLog, Node, type ScheduledJob, type ScheduleOptions } from '../../src/index.js';
-import { mapScheduleStore } from '../../src/replica/index.js';
-import { timePassed } from '../../src/runtime/timeouts.js';
-import { MAX_SCHEDULES } from '../../src/schedule/schedules.js';
-import { MockRpcDriver } from '../../src/testing/index.js';
-import { SimulatedMaps } from '../map/simulated-maps.js';
-import { PoolSim } from '../pool/pool-sim.js';
-import { every, MemoryStore, range, secondOf } from './stage.js';
+import { MemoryLog, Node, type ScheduledJob, type ScheduleOptions } from '../../src/index.ts';
+import { mapScheduleStore } from '../../src/replica/index.ts';
+import { timePassed } from '../../src/runtime/timeouts.ts';
+import { MAX_SCHEDULES } from '../../src/schedule/schedules.ts';
+import { MockRpcDriver } from '../../src/testing/index.ts';
+import { SimulatedMaps } from '../map/simulated-maps.ts';
+import { PoolSim } from '../pool/pool-sim.ts';
+import { every, MemoryStore, range, secondOf } from './stage.ts';
 
 function expectConsecutive(seconds: readonly number[]): void {
   expect(seconds).toEqual(range(seconds[0] ?? 0, (seconds[0] ?? 0) + seconds.length - 1));

@@ -1,6 +1,6 @@
 // A run that is started again on request, under its own time.
 import { expect, test } from 'vitest';
-import { every, range, Stage, secondOf } from './stage.js';
+import { every, range, Stage, secondOf } from './stage.ts';
 
 const fail = () => Promise.reject(new Error('down'));
 

@@ -1,6 +1,6 @@
 // Runs that fail or hang: retries, the timeout, and what the status says about them.
 import { describe, expect, test } from 'vitest';
-import { EPOCH_MS, every, Stage, secondOf } from './stage.js';
+import { EPOCH_MS, every, Stage, secondOf } from './stage.ts';
 
 const fail = () => Promise.reject(new Error('smtp is down'));
 const hang = () => new Promise(() => undefined);

@@ -1,7 +1,7 @@
 // The fields `sleep` and `isManual` of what a job receives.
 import { expect, test } from 'vitest';
-import type { ScheduledJob } from '../../src/index.js';
-import { every, Stage } from './stage.js';
+import type { ScheduledJob } from '../../src/index.ts';
+import { every, Stage } from './stage.ts';
 
 const pattern = every(100);
 

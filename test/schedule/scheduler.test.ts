@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { GraftError } from '../../src/base/errors.js';
-import type { ScheduleStore } from '../../src/index.js';
-import { calendarMs, steplessClock, systemClock } from '../../src/runtime/clock.js';
-import { timePassed } from '../../src/runtime/timeouts.js';
-import { RunInterrupted } from '../../src/schedule/options.js';
-import { seededRng } from '../../src/testing/random.js';
-import { rounds } from '../support/rounds.js';
-import { EPOCH_MS, every, type InstanceOptions, range, Stage, secondOf } from './stage.js';
+import { GraftError } from '../../src/base/errors.ts';
+import type { ScheduleStore } from '../../src/index.ts';
+import { calendarMs, steplessClock, systemClock } from '../../src/runtime/clock.ts';
+import { timePassed } from '../../src/runtime/timeouts.ts';
+import { RunInterrupted } from '../../src/schedule/options.ts';
+import { seededRng } from '../../src/testing/random.ts';
+import { rounds } from '../support/rounds.ts';
+import { EPOCH_MS, every, type InstanceOptions, range, Stage, secondOf } from './stage.ts';
 
 /** One leader until `downAt`, nobody until `upAt`, then another one. */
 async function outage(options: InstanceOptions, downAt: number, upAt: number) {

@@ -1,4 +1,4 @@
-import type { GraftError } from '../../src/base/errors.js';
+import type { GraftError } from '../../src/base/errors.ts';
 import type {
   AttemptEvent,
   CronLike,
@@ -6,16 +6,16 @@ import type {
   ScheduledRun,
   ScheduleOptions,
   ScheduleStore,
-} from '../../src/index.js';
-import { Reporter } from '../../src/runtime/reporter.js';
-import { timePassed } from '../../src/runtime/timeouts.js';
-import { parseLead } from '../../src/runtime/work/lead-options.js';
-import { LeaderTasks } from '../../src/runtime/work/leader-tasks.js';
-import type { ScheduleRecord } from '../../src/schedule/core/schedule.js';
-import { FailureHandover } from '../../src/schedule/failure-handover.js';
-import { Schedules } from '../../src/schedule/schedules.js';
-import { NodeClock } from '../../src/testing/clock/node-clock.js';
-import { SimulatedClock } from '../../src/testing/clock/simulated-clock.js';
+} from '../../src/index.ts';
+import { Reporter } from '../../src/runtime/reporter.ts';
+import { timePassed } from '../../src/runtime/timeouts.ts';
+import { parseLead } from '../../src/runtime/work/lead-options.ts';
+import { LeaderTasks } from '../../src/runtime/work/leader-tasks.ts';
+import type { ScheduleRecord } from '../../src/schedule/core/schedule.ts';
+import { FailureHandover } from '../../src/schedule/failure-handover.ts';
+import { Schedules } from '../../src/schedule/schedules.ts';
+import { NodeClock } from '../../src/testing/clock/node-clock.ts';
+import { SimulatedClock } from '../../src/testing/clock/simulated-clock.ts';
 
 /** The wall time at which a simulated clock starts. */
 export const EPOCH_MS = Date.UTC(2024, 0, 1);

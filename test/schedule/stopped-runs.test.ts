@@ -1,6 +1,6 @@
 // What becomes of a run whose job is asked to stop, and when it is asked.
 import { describe, expect, test } from 'vitest';
-import { every, Stage } from './stage.js';
+import { every, Stage } from './stage.ts';
 
 const pattern = every(100);
 

@@ -1,7 +1,7 @@
 // What a schedule asks of its store, and what it may find there.
 import { expect, test } from 'vitest';
-import { encodeScheduleRecord, parseScheduleRecord } from '../../src/schedule/core/record-json.js';
-import { EPOCH_MS, every, range, Stage } from './stage.js';
+import { encodeScheduleRecord, parseScheduleRecord } from '../../src/schedule/core/record-json.ts';
+import { EPOCH_MS, every, range, Stage } from './stage.ts';
 
 const ERROR = 'no mail is sent, '.repeat(12).slice(0, 200);
 const fail = () => Promise.reject(new Error(ERROR));

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, vi } from 'vitest';
 import { freePort } from '../../scripts/harness/ports.mjs';
-import { initAsShown } from '../docs/graft-init.js';
-import { RunningService } from '../docs/running-service.js';
-import { REPEATED_SIGNALS } from '../support/repeated-signals.js';
-import { seededRandom } from '../support/seeded-random.js';
-import { copyExample, Database } from './example-copy.js';
+import { initAsShown } from '../docs/graft-init.ts';
+import { RunningService } from '../docs/running-service.ts';
+import { REPEATED_SIGNALS } from '../support/repeated-signals.ts';
+import { seededRandom } from '../support/seeded-random.ts';
+import { copyExample, Database } from './example-copy.ts';
 
 export const IDS = ['a', 'b', 'c'];
 const ACCOUNTS = ['bank', 'ada', 'bob', 'eve'];

@@ -2,9 +2,9 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { restoreSnapshot } from '../../src/replica/index.js';
-import { Database } from './example-copy.js';
-import { insert, NUMBERS, type Rule } from './machines.js';
+import { restoreSnapshot } from '../../src/replica/index.ts';
+import { Database } from './example-copy.ts';
+import { insert, NUMBERS, type Rule } from './machines.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures');
 const IDS = ['a', 'b', 'c'];

@@ -1,8 +1,8 @@
 // What SqliteStateMachine promises about commands, migrations and reads.
 import { expect, vi } from 'vitest';
-import { managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.js';
-import { Database } from './example-copy.js';
-import { drain, insert, migration, NOW, type Rule } from './machines.js';
+import { managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.ts';
+import { Database } from './example-copy.ts';
+import { drain, insert, migration, NOW, type Rule } from './machines.ts';
 
 const text = (part) => expect.stringContaining(part);
 const FAMILY = `CREATE TABLE children (parent REFERENCES numbers ON DELETE CASCADE); INSERT INTO children VALUES (1)`;

@@ -1,10 +1,10 @@
 // What SqliteStateMachine promises when the code and the schema are of different releases.
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { Replica, ReplicaHost } from '../../src/replica/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
-import { Database } from './example-copy.js';
-import { migration, type Rule } from './machines.js';
+import { Replica, ReplicaHost } from '../../src/replica/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.ts';
+import { Database } from './example-copy.ts';
+import { migration, type Rule } from './machines.ts';
 
 const TODOS = 'CREATE TABLE todos (title TEXT NOT NULL, legacy NOT NULL)';
 const ADD_COLUMN = 'ALTER TABLE todos ADD due';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { builtPackage } from '../../scripts/build/built-package.mjs';
 import { ensureSqlite, installSqliteExample } from '../../scripts/ensure-sqlite.mjs';
-import { manualPath } from '../docs/pages.js';
+import { manualPath } from '../docs/pages.ts';
 
 export const packages = { library: await builtPackage(), sqlite: await ensureSqlite() };
 export const Database = createRequire(import.meta.url)(packages.sqlite);

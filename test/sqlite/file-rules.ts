@@ -4,8 +4,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { expect, vi } from 'vitest';
-import { Database } from './example-copy.js';
-import { drain, insert, type Rule } from './machines.js';
+import { Database } from './example-copy.ts';
+import { drain, insert, type Rule } from './machines.ts';
 
 export const FILE_RULES: readonly Rule[] = [
   {

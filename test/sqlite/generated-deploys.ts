@@ -2,10 +2,10 @@
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { seededRng } from '../../src/testing/index.js';
-import { Database } from './example-copy.js';
-import { commandGenerator, runPlain, SEEDS, schemaOf, tablesOf } from './generated-sql.js';
-import type { Rule } from './machines.js';
+import { seededRng } from '../../src/testing/index.ts';
+import { Database } from './example-copy.ts';
+import { commandGenerator, runPlain, SEEDS, schemaOf, tablesOf } from './generated-sql.ts';
+import type { Rule } from './machines.ts';
 
 const IDS = ['a', 'b', 'c'];
 const WAIT = { timeout: 60_000 };

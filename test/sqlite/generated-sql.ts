@@ -1,9 +1,9 @@
 // Generated commands on three replicas with restarts, and on plain SQLite. GRAFT_SQLITE_SEEDS sets the number of seeds.
 import { expect } from 'vitest';
-import { managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.js';
-import { seededRng } from '../../src/testing/index.js';
-import { Database } from './example-copy.js';
-import { migration, type Rule } from './machines.js';
+import { managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.ts';
+import { seededRng } from '../../src/testing/index.ts';
+import { Database } from './example-copy.ts';
+import { migration, type Rule } from './machines.ts';
 
 export const SEEDS = Number(process.env['GRAFT_SQLITE_SEEDS'] ?? 2);
 const VALUES = [null, '', 'ada', 'ÄÖ', '{"a":1}', '2024-01-31', -1, 0.1, 1e300, true, {}, [], [1, 2]];

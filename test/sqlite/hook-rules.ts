@@ -3,9 +3,9 @@ import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { NatsServer } from '../../scripts/harness/nats-server.mjs';
-import { RunningService } from '../docs/running-service.js';
-import { UserProject } from '../docs/user-project.js';
-import { insert, migration, NUMBERS, type Rule } from './machines.js';
+import { RunningService } from '../docs/running-service.ts';
+import { UserProject } from '../docs/user-project.ts';
+import { insert, migration, NUMBERS, type Rule } from './machines.ts';
 
 const IDS = ['a', 'b', 'c'];
 const WAIT = { timeout: 60_000 };

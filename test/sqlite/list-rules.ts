@@ -1,10 +1,10 @@
 // What SqliteStateMachine promises about lists of statements.
 import { expect, vi } from 'vitest';
-import { jsonCodec } from '../../src/replica/machine/json-codec.js';
-import { managedCodec, managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.js';
-import { simulateStateMachine } from '../../src/testing/index.js';
-import { packages } from './example-copy.js';
-import { insert, NUMBERS, type Rule } from './machines.js';
+import { jsonCodec } from '../../src/replica/machine/json-codec.ts';
+import { managedCodec, managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.ts';
+import { simulateStateMachine } from '../../src/testing/index.ts';
+import { packages } from './example-copy.ts';
+import { insert, NUMBERS, type Rule } from './machines.ts';
 
 const ALONE = { voters: ['a'] };
 const WAIT = { timeout: 30_000 };

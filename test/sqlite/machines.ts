@@ -2,16 +2,16 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { Replica } from '../../src/replica/index.js';
-import { jsonCodec } from '../../src/replica/machine/json-codec.js';
+import { Replica } from '../../src/replica/index.ts';
+import { jsonCodec } from '../../src/replica/machine/json-codec.ts';
 import {
   encodeMigration,
   managedCodec,
   managedDatabaseOf,
-} from '../../src/replica/machine/persistent/managed-database.js';
-import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
-import { FIXTURES } from '../compatibility/stored-data-fixtures.js';
-import { copyExample, type Edit } from './example-copy.js';
+} from '../../src/replica/machine/persistent/managed-database.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.ts';
+import { FIXTURES } from '../compatibility/stored-data-fixtures.ts';
+import { copyExample, type Edit } from './example-copy.ts';
 
 export const NUMBERS = 'CREATE TABLE numbers (value INTEGER PRIMARY KEY, padding)';
 export const NOW = '2024-02-29T12:34:56.789Z';

@@ -4,11 +4,11 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, vi } from 'vitest';
-import { Replica, ReplicaHost, restoreSnapshot } from '../../src/replica/index.js';
-import { managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.js';
-import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.js';
-import { recordWarnings } from '../support/warnings.js';
-import { insert, migration, NUMBERS, type Rule } from './machines.js';
+import { Replica, ReplicaHost, restoreSnapshot } from '../../src/replica/index.ts';
+import { managedDatabaseOf } from '../../src/replica/machine/persistent/managed-database.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../src/testing/index.ts';
+import { recordWarnings } from '../support/warnings.ts';
+import { insert, migration, NUMBERS, type Rule } from './machines.ts';
 
 const ALONE = { voters: ['a'] };
 const TABLES = `${NUMBERS}; CREATE TABLE archive (value); ${insert(1)}`;

@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { FIXTURES } from '../compatibility/stored-data-fixtures.js';
-import { codeBlocks } from '../docs/code-blocks.js';
-import { readPage } from '../docs/pages.js';
-import { packages } from './example-copy.js';
+import { FIXTURES } from '../compatibility/stored-data-fixtures.ts';
+import { codeBlocks } from '../docs/code-blocks.ts';
+import { readPage } from '../docs/pages.ts';
+import { packages } from './example-copy.ts';
 
 const root = join(tmpdir(), `graft-tenants-${randomUUID()}`);
 const node = (cwd, ...args) => promisify(execFile)(process.execPath, args, { cwd, timeout: 50_000 });

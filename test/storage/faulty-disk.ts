@@ -3,9 +3,9 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { onTestFinished } from 'vitest';
-import type { SegmentFileSystem } from '../../src/storage/files/file-system.js';
-import { nodeFileSystem } from '../../src/storage/files/node-file-system.js';
-import { scratchDirectory } from './scratch.js';
+import type { SegmentFileSystem } from '../../src/storage/files/file-system.ts';
+import { nodeFileSystem } from '../../src/storage/files/node-file-system.ts';
+import { scratchDirectory } from '../support/temporary-files.ts';
 
 const run = promisify(execFile);
 const real = nodeFileSystem(process.platform);
@@ -71,11 +71,11 @@ async function redirected(target: string, errno: string): Promise<FaultyDisk> {
   const turn = (failing: boolean) => async () => {
     isFailing = failing;
   };
-  return { directory: await scratchDirectory(), fs, errno, fail: turn(true), heal: turn(false) };
+  return { directory: scratchDirectory(), fs, errno, fail: turn(true), heal: turn(false) };
 }
 
 async function mountTmpfs(): Promise<string | undefined> {
-  const directory = join(await scratchDirectory(), 'disk');
+  const directory = join(scratchDirectory(), 'disk');
   await mkdir(directory);
   try {
     await run('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'graft-election-test', directory]);

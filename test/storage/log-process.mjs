@@ -1,4 +1,4 @@
-// A process that owns a log: node log-process.mjs <directory of compiled src> <log file> [platform to imitate]
+// A process that owns a log: node log-process.mjs <log file> [platform to imitate]
 // Takes a command a line on stdin, answers a line on stdout: { ok } or { error: { code, message, errno } }.
 //   open, close
 //   save     { state, stopAt? }  stopAt: says { stopped } before that call of the save, and hangs there to be killed
@@ -6,16 +6,13 @@
 //   flood    saves term after term, saying { saved } after each, until killed
 import { writeSync } from 'node:fs';
 import * as nodeFs from 'node:fs/promises';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { pathToFileURL } from 'node:url';
+import { FileLog } from '../../src/election/storage/file-log.ts';
+import { encodeLog } from '../../src/election/storage/format.ts';
+import { nodeFileSystem } from '../../src/storage/files/node-file-system.ts';
 
-const [compiled, file, platform] = process.argv.slice(2);
+const [file, platform] = process.argv.slice(2);
 if (platform !== undefined) Object.defineProperty(process, 'platform', { value: platform });
-const load = (path) => import(pathToFileURL(join(compiled, path)).href);
-const { FileLog } = await load('election/storage/file-log.js');
-const { nodeFileSystem } = await load('storage/files/node-file-system.js');
-const { encodeLog } = await load('election/storage/format.js');
 
 let stopAt;
 const real = nodeFileSystem(process.platform);

@@ -3,9 +3,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
 import { Subprocess } from '../../scripts/harness/subprocess.mjs';
-import type { GraftErrorCode } from '../../src/base/errors.js';
-import type { DurableState } from '../../src/election/storage/term-log.js';
-import { compiledSourceDir } from '../support/compiled.js';
+import type { GraftErrorCode } from '../../src/base/errors.ts';
+import type { DurableState } from '../../src/election/storage/term-log.ts';
 
 const program = fileURLToPath(new URL('log-process.mjs', import.meta.url));
 
@@ -39,35 +38,32 @@ export class LogProcess extends Subprocess {
   declare ask: (command: Command) => Promise<Answer>;
 
   static async start(file: string): Promise<LogProcess> {
-    return LogProcess.#spawn(process.execPath, [program, await compiledSourceDir(), file], {});
+    return LogProcess.#spawn(process.execPath, [program, file], {});
   }
 
   /** With `process.platform` set to macOS. */
   static async startAsOnMacOs(file: string): Promise<LogProcess> {
-    return LogProcess.#spawn(process.execPath, [program, await compiledSourceDir(), file, 'darwin'], {});
+    return LogProcess.#spawn(process.execPath, [program, file, 'darwin'], {});
   }
 
   /** The child's file size limit is 32 blocks of the shell, 512 or 1024 bytes: a write beyond is cut, the next fails. */
   static async startWithFewBlocks(file: string): Promise<LogProcess> {
     const script = 'trap "" XFSZ; ulimit -f 32; exec "$0" "$@"';
-    const node = [process.execPath, program, await compiledSourceDir(), file];
+    const node = [process.execPath, program, file];
     return LogProcess.#spawn('sh', ['-c', script, ...node], {});
   }
 
   /** As a user whom file permissions bind, which root is not: `nobody`, if we are root. `library` is a copy it may read. */
   static async startUnprivileged(file: string, library: string): Promise<LogProcess> {
     for (const folder of ['base', 'storage/files', 'storage/lock', 'election/storage']) {
-      await cp(join(await compiledSourceDir(), folder), join(library, 'src', folder), { recursive: true });
+      await cp(join(import.meta.dirname, '../../src', folder), join(library, 'src', folder), { recursive: true });
     }
     await writeFile(join(library, 'package.json'), JSON.stringify({ type: 'module' }));
-    await cp(program, join(library, 'log-process.mjs'));
+    const copy = join(library, 'test/storage/log-process.mjs');
+    await cp(program, copy);
     await chmod(library, 0o755);
     const credentials = process.getuid?.() === 0 ? unprivileged : {};
-    return LogProcess.#spawn(
-      process.execPath,
-      [join(library, 'log-process.mjs'), join(library, 'src'), file],
-      credentials,
-    );
+    return LogProcess.#spawn(process.execPath, [copy, file], credentials);
   }
 
   static #spawn(command: string, args: readonly string[], credentials: { uid?: number; gid?: number }): LogProcess {

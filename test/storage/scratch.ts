@@ -1,20 +1,11 @@
-import { chmod, mkdir, mkdtemp, readFile, realpath, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readFile, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { onTestFinished } from 'vitest';
-
-/** A directory of this test alone, which other users may enter; removed when the test ends. */
-export async function scratchDirectory(): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'graft-log-'));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
-  await chmod(directory, 0o755);
-  return directory;
-}
+import { scratchDirectory } from '../support/temporary-files.ts';
 
 /** A directory of this test alone whose resolved path has exactly `bytes` bytes. `letter` fills up its name. */
 export async function directoryOfLength(bytes: number, letter = 'd'): Promise<string> {
-  const parent = await realpath(await scratchDirectory());
+  const parent = await realpath(scratchDirectory());
   const missing = bytes - Buffer.byteLength(`${parent}/`);
   const size = Buffer.byteLength(letter);
   const directory = join(parent, 'd'.repeat(missing % size) + letter.repeat(Math.floor(missing / size)));

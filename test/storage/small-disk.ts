@@ -1,4 +1,4 @@
-import type { SegmentFileSystem } from '../../src/storage/files/file-system.js';
+import type { SegmentFileSystem } from '../../src/storage/files/file-system.ts';
 
 interface StoredFile {
   buffer: Uint8Array;

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { DEFAULT_SEGMENT_BYTES } from '../../src/replica/storage/directory-log-storage.js';
+import { DEFAULT_SEGMENT_BYTES } from '../../src/replica/storage/directory-log-storage.ts';
 
 const MIB = 1_048_576;
 

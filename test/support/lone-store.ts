@@ -1,6 +1,6 @@
-import { MapMachine } from '../../src/map/map-machine.js';
-import { MapStore } from '../../src/map/map-store.js';
-import { ENTER_VERSION } from '../../src/replica/machine/first-index.js';
+import { MapMachine } from '../../src/map/map-machine.ts';
+import { MapStore } from '../../src/map/map-store.ts';
+import { ENTER_VERSION } from '../../src/replica/machine/first-index.ts';
 
 export interface StoreOptions {
   readonly maxBytes?: number;

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll } from 'vitest';
 import { PostgresServer } from '../../scripts/harness/postgres-server.mjs';
 import { ensurePostgres } from '../../scripts/install/ensure-postgres.mjs';
-import { runsAll } from './rounds.js';
+import { runsAll } from './rounds.ts';
 
 export const BUCKET_BACKENDS = runsAll ? ['jetstream', 'postgres'] : ['jetstream'];
 export const POOL_BACKENDS = ['voters', ...BUCKET_BACKENDS];

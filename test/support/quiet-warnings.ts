@@ -1,7 +1,7 @@
 // Runs before each test file (vitest.config.ts). Tests provoke hundreds of the library's warnings, among which a real
 // problem would go unseen. So these are printed only with a failure. Other warnings, such as Node's own, print as usual.
 import { afterAll, beforeEach, type RunnerTask, TestRunner } from 'vitest';
-import { collectedWarnings } from './collected-warnings.js';
+import { collectedWarnings } from './collected-warnings.ts';
 
 const { file } = TestRunner.getCurrentSuite();
 collectedWarnings.length = 0;

@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { SHORT_LIVED } from './short-lived.js';
+import { SHORT_LIVED } from './short-lived.ts';
 
 const PRELOAD = fileURLToPath(new URL('repeat-signals.cjs', import.meta.url));
 

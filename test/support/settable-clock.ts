@@ -1,4 +1,4 @@
-import { type Clock, steplessClock } from '../../src/runtime/clock.js';
+import { type Clock, steplessClock } from '../../src/runtime/clock.ts';
 
 /**
  * The clock that a process has in production, on a machine whose date is wrong by `errorMs` until `correct()` is called.

@@ -1,8 +1,8 @@
 // Snapshots in one piece, as release 03c27d7 handles them. The library streams them, and shares none of this code.
 
-import { checkSnapshotFile, readSnapshotFile } from '../../src/replica/wire/replica.pb.js';
-import { readBatches } from '../../src/storage/wal/batch-file.js';
-import { WireReader } from '../../src/wire/protobuf.js';
+import { checkSnapshotFile, readSnapshotFile } from '../../src/replica/wire/replica.pb.ts';
+import { readBatches } from '../../src/storage/wal/batch-file.ts';
+import { WireReader } from '../../src/wire/protobuf.ts';
 
 /** Verifies and decodes a whole file. Throws if it is corrupt. */
 export function decodeSnapshotFile(bytes: Uint8Array) {

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { isInstalled } from './tools.js';
+import { isInstalled } from './tools.ts';
 
 afterEach(() => vi.unstubAllEnvs());
 

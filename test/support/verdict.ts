@@ -1,7 +1,7 @@
-import { verdictMessages } from '../../src/base/verdict.js';
-import { Round } from '../../src/client/cluster-status.js';
-import { clusterVerdict } from '../../src/client/cluster-verdict.js';
-import type { NodeStatus } from '../../src/election/node/status.js';
+import { verdictMessages } from '../../src/base/verdict.ts';
+import { Round } from '../../src/client/cluster-status.ts';
+import { clusterVerdict } from '../../src/client/cluster-verdict.ts';
+import type { NodeStatus } from '../../src/election/node/status.ts';
 
 /** Returns the severity and the messages that `graft status` derives from these nodes, in one line. */
 export function verdictOf(statuses: readonly NodeStatus[]): string {

@@ -1,6 +1,6 @@
 /** The random generator of the simulations: a seed has the same meaning for ever. */
 import { expect, test } from 'vitest';
-import { seededRng } from '../../src/testing/index.js';
+import { seededRng } from '../../src/testing/index.ts';
 
 test('the first numbers of seeds 0, 1 and 3053 never change, so that a seed that found a bug keeps finding it', () => {
   const draws = (seed: number) => {

@@ -1,10 +1,10 @@
 // A driver that makes the node in its worker fail, at the first message on the channel `name`.
 import { BroadcastChannel } from 'node:worker_threads';
+import { GraftError } from '../../src/base/errors.ts';
+import { Elector } from '../../src/election/core/elector.ts';
 import { lone } from './drivers.mjs';
 
-export default async function failing({ how, name, library }) {
-  const { Elector } = await import(`${library}/election/core/elector.js`);
-  const { GraftError } = await import(`${library}/base/errors.js`);
+export default async function failing({ how, name }) {
   let channel;
   return {
     ...lone(),

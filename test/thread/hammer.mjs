@@ -1,9 +1,9 @@
-// A worker that shows as fast as it can: node:worker_threads data { sourceDir, memory, style }. Every showing has one
+// A worker that shows as fast as it can: node:worker_threads data { memory, style }. Every showing has one
 // number in all its parts. Style `in place`: the mutant, which writes into the page that is up.
 import { parentPort, workerData } from 'node:worker_threads';
+import { SharedStatus } from '../../src/thread/between/shared-status.ts';
 
-const { sourceDir, memory, style } = workerData;
-const { SharedStatus } = await import(`${sourceDir}/thread/between/shared-status.js`);
+const { memory, style } = workerData;
 const sharedStatus = new SharedStatus(memory);
 const versionWord = new Int32Array(memory, 0, 1);
 

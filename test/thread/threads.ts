@@ -3,18 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BroadcastChannel, receiveMessageOnPort } from 'node:worker_threads';
 import { onTestFinished, vi } from 'vitest';
-import type { Message } from '../../src/base/messages.js';
-import type { GraftError, Handler, StateChange } from '../../src/index.js';
-import type { ThreadedNode, ThreadedNodeOptions } from '../../src/thread/index.js';
-import { compiledSourceDir } from '../support/compiled.js';
+import type { Message } from '../../src/base/messages.ts';
+import type { GraftError, Handler, StateChange } from '../../src/index.ts';
+import { ThreadedNode, type ThreadedNodeOptions } from '../../src/thread/index.ts';
 
 /** Generous: the machine may be busy. */
 export const LIMIT = { timeout: 20_000, interval: 5 };
-
-/** The class as compiled: a worker runs no TypeScript. */
-export async function compiledThreads(): Promise<typeof import('../../src/thread/index.js')> {
-  return await import(`${await compiledSourceDir()}/thread/index.js`);
-}
 
 export const drivers = new URL('./drivers.mjs', import.meta.url);
 
@@ -64,7 +58,6 @@ export class Threads {
   }
 
   async start(changes: Partial<ThreadedNodeOptions> = {}): Promise<ThreadedNode> {
-    const { ThreadedNode } = await compiledThreads();
     const node = await ThreadedNode.start(this.options(changes));
     this.#nodes.push(node);
     return node;

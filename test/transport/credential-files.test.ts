@@ -2,11 +2,11 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { dirname } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { readCredentialFile } from '../../src/transport/credential-files.js';
-import { Credentials, checkCredentialOptions } from '../../src/transport/peers/credentials.js';
-import { SAVED_FORMS, temporaryFiles } from '../support/temporary-files.js';
-import { recordWarnings } from '../support/warnings.js';
-import { Authority, type Identity } from './http/certificates.js';
+import { readCredentialFile, readPasswordFile, readPem } from '../../src/transport/credential-files.ts';
+import { Credentials, checkCredentialOptions } from '../../src/transport/peers/credentials.ts';
+import { SAVED_FORMS, temporaryFiles, UTF16_FORMS } from '../support/temporary-files.ts';
+import { recordWarnings } from '../support/warnings.ts';
+import { Authority, type Identity } from './http/certificates.ts';
 
 const [FIRST, SECOND] = ['the-first-long-secret', 'the-second#long-secret'];
 let own: Identity;
@@ -29,6 +29,33 @@ test.each(Object.entries(SAVED_FORMS))('files with %s give the same secrets and 
   const [cert, key, ca] = [own.cert, own.key, own.ca].map((pem) => save(pem.toString()));
   const { secrets, tls } = await load({ secret: save(`${FIRST}\n${SECOND}\n`), cert, key, ca });
   expect({ secrets, pem: tls?.pem }).toEqual({ secrets: [FIRST, SECOND], pem: own });
+});
+
+/** The whole message, which therefore shows no content. */
+const notUtf8 = (name: string) => ({
+  code: 'INVALID_OPTION',
+  message: expect.stringMatching(new RegExp(`^${name} is not UTF-8, and may be UTF-16: save it as UTF-8$`)),
+});
+
+test.each(Object.entries(UTF16_FORMS))('secrets, passwords and certificates in %s are refused', async (_, save) => {
+  await expect(load({ secret: save(`${FIRST}\n`) })).rejects.toMatchObject(notUtf8('secretFile "[^"]+"'));
+  for (const part of ['cert', 'key', 'ca'] as const) {
+    const pem = save(own[part].toString());
+    await expect(load({ [part]: pem })).rejects.toMatchObject(notUtf8(`tls.${part}File "[^"]+"`));
+    await expect(readPem(part, undefined, pem)).rejects.toMatchObject(notUtf8(`tls.${part}`));
+  }
+  const password = `data:;base64,${save(FIRST).toString('base64')}`;
+  await expect(readPasswordFile('password', password)).rejects.toMatchObject(notUtf8('password'));
+});
+
+test('a password in UTF-16 that has no zero byte is refused', async () => {
+  const file = await (await temporaryFiles())('password', UTF16_FORMS['UTF-16']('пароль'));
+  await expect(readPasswordFile('password', file)).rejects.toMatchObject(notUtf8('password "[^"]+"'));
+});
+
+test('a password in UTF-8 is read without its byte order mark and final CRLF', async () => {
+  const file = await (await temporaryFiles())('password', '\uFEFFпароль\r\n');
+  expect(await readPasswordFile('password', file)).toBe('пароль');
 });
 
 test('a file may be named by a URL, or given as a data URI', async () => {

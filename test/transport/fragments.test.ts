@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { MAX_FRAGMENTED_BYTES, Reassembler, toFragments } from '../../src/transport/fragments.js';
+import { MAX_FRAGMENTED_BYTES, Reassembler, toFragments } from '../../src/transport/fragments.ts';
 
 function receiveAll(payloads: readonly Uint8Array[], reassembler = new Reassembler()): string[] {
   const messages = payloads.map((payload) => reassembler.receive('subject', payload));

@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { MAX_NAMES, NameResolver } from '../../src/transport/name-resolver.js';
-import { FakeDns } from './peers/fake-dns.js';
+import { MAX_NAMES, NameResolver } from '../../src/transport/name-resolver.ts';
+import { FakeDns } from './peers/fake-dns.ts';
 
 let dns: FakeDns;
 let resolver: NameResolver;

@@ -1,6 +1,6 @@
 // One signal, as a service has it for its end, may be given to any number of calls. Node warns when eleven listen to it.
 import { expect, onTestFinished, test } from 'vitest';
-import { pause, untilAborted } from '../../src/runtime/timeouts.js';
+import { pause, untilAborted } from '../../src/runtime/timeouts.ts';
 
 test('thirty waits on one signal end with it, and Node warns of nothing', async () => {
   const warnings: string[] = [];

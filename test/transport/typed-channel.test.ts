@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
-import { GraftError } from '../../src/base/errors.js';
-import { parseNodeId } from '../../src/base/names.js';
-import type { ChannelContext } from '../../src/transport/channel-driver.js';
-import type { PeerReceiver } from '../../src/transport/peer-channel-driver.js';
-import { TypedChannel } from '../../src/transport/typed-channel.js';
+import { GraftError } from '../../src/base/errors.ts';
+import { parseNodeId } from '../../src/base/names.ts';
+import type { ChannelContext } from '../../src/transport/channel-driver.ts';
+import type { PeerReceiver } from '../../src/transport/peer-channel-driver.ts';
+import { TypedChannel } from '../../src/transport/typed-channel.ts';
 
 const a = parseNodeId('a');
 const close = async (): Promise<void> => {};

@@ -1,16 +1,14 @@
 // The wire code in the repository is the one that the files in proto/ say, and it runs where code generation is forbidden.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, expect, test } from 'vitest';
-import { compiledSourceDir } from '../support/compiled.js';
+import { expect, test } from 'vitest';
+import { fileDirectory } from '../support/temporary-files.ts';
 
 const project = fileURLToPath(new URL('../../', import.meta.url));
-const codec = join(await compiledSourceDir(), 'election/wire/codec.js');
-const scratch = mkdtempSync(join(tmpdir(), 'graft-generated-'));
-afterAll(() => rmSync(scratch, { recursive: true, force: true }));
+const codec = import.meta.resolve('../../src/election/wire/codec.ts');
+const scratch = fileDirectory();
 
 const GENERATED = [
   'election/wire/graft.pb.ts',

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.ts';
 import { nowMs } from '../reports.mjs';
 import { startPart } from './part.mjs';
 
@@ -13,24 +14,18 @@ export class MemoryPool {
     retire: (id) => `close() of ${id}`,
   };
 
-  #library;
   #directory;
   #report;
-  #pool;
-  #testing;
   #network;
   #parts = new Map();
 
-  constructor({ library, directory, report }) {
-    this.#library = library;
+  constructor({ directory, report }) {
     this.#directory = directory;
     this.#report = report;
   }
 
   async open() {
-    this.#pool = await import(this.#library.pool);
-    this.#testing = await import(this.#library.testing);
-    this.#network = new this.#testing.MemoryNetwork({ delayMs: [0.2, 1] });
+    this.#network = new MemoryNetwork({ delayMs: [0.2, 1] });
   }
 
   start(id) {
@@ -39,8 +34,7 @@ export class MemoryPool {
       id,
       voters: VOTERS,
       directory: join(this.#directory, id),
-      rpc: new this.#testing.MockRpcDriver(this.#network),
-      library: this.#pool,
+      rpc: new MockRpcDriver(this.#network),
       report: this.#report,
     });
     this.#parts.set(id, part);

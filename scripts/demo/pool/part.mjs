@@ -1,3 +1,4 @@
+import { Pool, Voter } from '../../../src/pool/index.ts';
 import { nowMs } from '../reports.mjs';
 
 /** How often an instance is asked whether it leads. A second leader would be noticed within this time. */
@@ -5,8 +6,7 @@ const PULSE_MS = 20;
 const ELECTION = 'nightly';
 
 /** Starts a voter or an instance of a service, and reports its events. Both have `close()`. */
-export async function startPart({ id, voters, directory, rpc, library, report }) {
-  const { Pool, Voter } = library;
+export async function startPart({ id, voters, directory, rpc, report }) {
   if (voters.includes(id)) {
     const voter = await Voter.start({ id, voters, initialClusterState: 'new', directory, rpc });
     voter.on('asyncError', ({ code, message }) => report({ kind: 'error', id, atMs: nowMs(), code, message }));

@@ -16,13 +16,11 @@ export class ProcessPool {
 
   #serverPath;
   #server;
-  #library;
   #directory;
   #processes;
 
-  constructor({ library, directory, report, server }) {
+  constructor({ directory, report, server }) {
     this.#serverPath = server.path;
-    this.#library = library;
     this.#directory = directory;
     this.#processes = new ReportingProcesses(report);
   }
@@ -41,7 +39,6 @@ export class ProcessPool {
       voters: VOTERS,
       directory: join(this.#directory, id),
       servers: this.#server.url,
-      library: this.#library,
     });
   }
 

@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { copyFile, type FileHandle, link, lstat, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { GraftError } from '../../base/errors.js';
-import { type BackupSummary, inspectBackup, peekBackup } from '../../replica/backup/backup-reader.js';
-import type { Pieces } from '../../replica/backup/backup-stream.js';
-import { errnoOf, unlessMissing } from '../../storage/files/file-system.js';
-import { isSameFile, type NamedFile } from '../../storage/files/named-files.js';
-import { syncDirectory } from '../../storage/files/node-file-system.js';
-import { UsageError } from '../exit.js';
-import { type BackupTarget, checkDataDirectory, type TargetOptions } from './target.js';
+import { GraftError } from '../../base/errors.ts';
+import { type BackupSummary, inspectBackup, peekBackup } from '../../replica/backup/backup-reader.ts';
+import type { Pieces } from '../../replica/backup/backup-stream.ts';
+import { errnoOf, unlessMissing } from '../../storage/files/file-system.ts';
+import { isSameFile, type NamedFile } from '../../storage/files/named-files.ts';
+import { syncDirectory } from '../../storage/files/node-file-system.ts';
+import { UsageError } from '../exit.ts';
+import { type BackupTarget, checkDataDirectory, type TargetOptions } from './target.ts';
 
 /** Gives the backup its name only when it is durable and verified, so that a failure never replaces a good one. */
 export class FileTarget implements BackupTarget {

@@ -5,14 +5,14 @@ import { dirname } from 'node:path';
 import type { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { promisify } from 'node:util';
-import { inspectStream } from '../../replica/backup/backup-reader.js';
-import type { Pieces } from '../../replica/backup/backup-stream.js';
-import { pause, untilAborted } from '../../runtime/timeouts.js';
-import { errnoOf } from '../../storage/files/file-system.js';
-import { isSameFile, type NamedFile } from '../../storage/files/named-files.js';
-import { syncDirectory } from '../../storage/files/node-file-system.js';
-import { UsageError } from '../exit.js';
-import { type BackupTarget, checkDataDirectory, type TargetOptions } from './target.js';
+import { inspectStream } from '../../replica/backup/backup-reader.ts';
+import type { Pieces } from '../../replica/backup/backup-stream.ts';
+import { pause, untilAborted } from '../../runtime/timeouts.ts';
+import { errnoOf } from '../../storage/files/file-system.ts';
+import { isSameFile, type NamedFile } from '../../storage/files/named-files.ts';
+import { syncDirectory } from '../../storage/files/node-file-system.ts';
+import { UsageError } from '../exit.ts';
+import { type BackupTarget, checkDataDirectory, type TargetOptions } from './target.ts';
 
 const READER_POLL_MS = 20;
 

@@ -1,8 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import type { Pieces } from '../../replica/backup/backup-stream.js';
-import { isDataFile } from '../../storage/files/ownership.js';
-import { UsageError } from '../exit.js';
+import type { Pieces } from '../../replica/backup/backup-stream.ts';
+import { isDataFile } from '../../storage/files/ownership.ts';
+import { UsageError } from '../exit.ts';
 
 /** Where `graft snapshot save` puts a backup. It is opened before a member is asked, so that a mistake costs nothing. */
 export interface BackupTarget extends AsyncDisposable {

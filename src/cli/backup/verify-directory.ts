@@ -1,13 +1,13 @@
 import { stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import { describe } from '../../base/names.js';
-import { printable } from '../../base/printable.js';
-import { BackupDirectory, type HostBackup, MANIFEST } from '../../host/backup/backup-directory.js';
-import { FILES_AT_ONCE } from '../../host/backup/group-backups.js';
-import type { BackupProgress } from '../../replica/index.js';
-import { forEachAtOnce } from '../../runtime/concurrency.js';
-import type { CommandCall } from '../command.js';
-import { EXIT } from '../exit.js';
+import { describe } from '../../base/names.ts';
+import { printable } from '../../base/printable.ts';
+import { BackupDirectory, type HostBackup, MANIFEST } from '../../host/backup/backup-directory.ts';
+import { FILES_AT_ONCE } from '../../host/backup/group-backups.ts';
+import type { BackupProgress } from '../../replica/index.ts';
+import { forEachAtOnce } from '../../runtime/concurrency.ts';
+import type { CommandCall } from '../command.ts';
+import { EXIT } from '../exit.ts';
 
 const MAX_LINES = 20;
 

@@ -1,15 +1,15 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, parseVoters } from '../../base/names.js';
-import { CHANGE_LIMIT_MS } from '../../client/cluster-members.js';
-import { ClusterClient } from '../../client/index.js';
-import type { GroupsCall, RemoteGroups, ShownGroup } from '../../client/remote-groups.js';
-import { parseGroupName } from '../../host/options.js';
-import type { Command, CommandCall } from '../command.js';
-import { EXIT, UsageError } from '../exit.js';
-import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
-import type { FlagValues } from '../flags/flags.js';
-import { groupDetailLines, groupListLines, moveProgressText, policyText } from '../text/placement-text.js';
-import { followOperation, type OperationProgress } from './progress.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, parseVoters } from '../../base/names.ts';
+import { CHANGE_LIMIT_MS } from '../../client/cluster-members.ts';
+import { ClusterClient } from '../../client/index.ts';
+import type { GroupsCall, RemoteGroups, ShownGroup } from '../../client/remote-groups.ts';
+import { parseGroupName } from '../../host/options.ts';
+import type { Command, CommandCall } from '../command.ts';
+import { EXIT, UsageError } from '../exit.ts';
+import { clusterClientFlags, openClient } from '../flags/cluster-flags.ts';
+import type { FlagValues } from '../flags/flags.ts';
+import { groupDetailLines, groupListLines, moveProgressText, policyText } from '../text/placement-text.ts';
+import { followOperation, type OperationProgress } from './progress.ts';
 
 /** A poll that went to a host which has just died must not use up the time of the whole move. */
 const POLL_LIMIT_MS = 10_000;

@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
-import type { ClusterClient, GroupsStatus } from '../../client/index.js';
-import type { CommandCall } from '../command.js';
-import { followOperation, type OperationProgress } from './progress.js';
+import { GraftError } from '../../base/errors.ts';
+import type { ClusterClient, GroupsStatus } from '../../client/index.ts';
+import type { CommandCall } from '../command.ts';
+import { followOperation, type OperationProgress } from './progress.ts';
 
 /**
  * Removes hosts, which takes as long as moving their copies. The request times out before that, so this follows the status.

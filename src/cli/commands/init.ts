@@ -1,13 +1,13 @@
 import { readdir } from 'node:fs/promises';
-import { GraftError } from '../../base/errors.js';
-import { readJournal } from '../../pool/storage/directory-journal.js';
-import { logFailure, unlessMissing } from '../../storage/files/file-system.js';
-import { FoundingMarkFile } from '../../storage/files/founding-mark.js';
-import { makeDirectory } from '../../storage/files/node-file-system.js';
-import { giveAwayDirectory, isDataFile } from '../../storage/files/ownership.js';
-import type { Command } from '../command.js';
-import { EXIT, UsageError } from '../exit.js';
-import { inspectDirectory } from './stored-logs.js';
+import { GraftError } from '../../base/errors.ts';
+import { readJournal } from '../../pool/storage/directory-journal.ts';
+import { logFailure, unlessMissing } from '../../storage/files/file-system.ts';
+import { FoundingMarkFile } from '../../storage/files/founding-mark.ts';
+import { makeDirectory } from '../../storage/files/node-file-system.ts';
+import { giveAwayDirectory, isDataFile } from '../../storage/files/ownership.ts';
+import type { Command } from '../command.ts';
+import { EXIT, UsageError } from '../exit.ts';
+import { inspectDirectory } from './stored-logs.ts';
 
 export const initCommand: Command = {
   summary: 'lets the founders in these directories found a new cluster, once',

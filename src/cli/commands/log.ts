@@ -1,13 +1,13 @@
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { GraftError } from '../../base/errors.js';
-import { decodeLog } from '../../election/storage/format.js';
-import type { HostInspection } from '../../host/storage/inspect.js';
-import { LOCKED_NAME, type LogInspection } from '../../replica/storage/directory-log-storage.js';
-import type { Command } from '../command.js';
-import { EXIT, UsageError } from '../exit.js';
-import { table } from '../output/terminal.js';
-import { inspectDirectory, type LockHolder, lockHolderOf } from './stored-logs.js';
+import { GraftError } from '../../base/errors.ts';
+import { decodeLog } from '../../election/storage/format.ts';
+import type { HostInspection } from '../../host/storage/inspect.ts';
+import { LOCKED_NAME, type LogInspection } from '../../replica/storage/directory-log-storage.ts';
+import type { Command } from '../command.ts';
+import { EXIT, UsageError } from '../exit.ts';
+import { table } from '../output/terminal.ts';
+import { inspectDirectory, type LockHolder, lockHolderOf } from './stored-logs.ts';
 
 export const logCommand: Command = {
   summary: 'checks the log of a node or a replica, and shows its content',

@@ -1,13 +1,13 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, parseNodeId } from '../../base/names.js';
-import { CHANGE_LIMIT_MS } from '../../client/cluster-members.js';
-import type { ClusterClient } from '../../client/index.js';
-import type { Command, CommandCall } from '../command.js';
-import { EXIT, UsageError } from '../exit.js';
-import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
-import type { FlagValues } from '../flags/flags.js';
-import { memberLines } from '../text/cluster-text.js';
-import { removeHosts } from './host-removal.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, parseNodeId } from '../../base/names.ts';
+import { CHANGE_LIMIT_MS } from '../../client/cluster-members.ts';
+import type { ClusterClient } from '../../client/index.ts';
+import type { Command, CommandCall } from '../command.ts';
+import { EXIT, UsageError } from '../exit.ts';
+import { clusterClientFlags, openClient } from '../flags/cluster-flags.ts';
+import type { FlagValues } from '../flags/flags.ts';
+import { memberLines } from '../text/cluster-text.ts';
+import { removeHosts } from './host-removal.ts';
 
 const VERBS = ['add', 'update', 'promote', 'demote', 'remove'] as const;
 

@@ -1,9 +1,9 @@
-import { BackOff } from '../../base/backoff.js';
-import { GraftError } from '../../base/errors.js';
-import { CHANGE_LIMIT_MS } from '../../client/cluster-members.js';
-import { pause } from '../../runtime/timeouts.js';
-import type { CommandCall } from '../command.js';
-import { durationText } from '../text/time-text.js';
+import { BackOff } from '../../base/backoff.ts';
+import { GraftError } from '../../base/errors.ts';
+import { CHANGE_LIMIT_MS } from '../../client/cluster-members.ts';
+import { pause } from '../../runtime/timeouts.ts';
+import type { CommandCall } from '../command.ts';
+import { durationText } from '../text/time-text.ts';
 
 /** The polling interval doubles, so that a short operation ends promptly and a long one prints a line a second at most. */
 const FIRST_POLL_MS = 125;

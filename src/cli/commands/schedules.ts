@@ -1,28 +1,28 @@
 // `graft trigger` and `graft schedules`, each for a cluster and for a pool.
 import { randomUUID } from 'node:crypto';
-import { describe, isClusterName, parseClusterName } from '../../base/names.js';
-import { ClusterClient } from '../../client/cluster-client.js';
-import { clusterSchedules, omittedScheduleCount } from '../../client/cluster-schedules.js';
-import { noLeaderError } from '../../client/silent-leader.js';
-import { listInPool, triggerInPool } from '../../pool/client/trigger-schedule.js';
-import { parsePoolName } from '../../pool/core/ids.js';
-import { systemClock } from '../../runtime/clock.js';
-import { type ListedSchedules, parseScheduleStatus } from '../../schedule/core/schedule-json.js';
-import type { TriggerOutcome } from '../../schedule/core/trigger.js';
-import { parseTime } from '../../schedule/options.js';
+import { describe, isClusterName, parseClusterName } from '../../base/names.ts';
+import { ClusterClient } from '../../client/cluster-client.ts';
+import { clusterSchedules, omittedScheduleCount } from '../../client/cluster-schedules.ts';
+import { noLeaderError } from '../../client/silent-leader.ts';
+import { listInPool, triggerInPool } from '../../pool/client/trigger-schedule.ts';
+import { parsePoolName } from '../../pool/core/ids.ts';
+import { systemClock } from '../../runtime/clock.ts';
+import { type ListedSchedules, parseScheduleStatus } from '../../schedule/core/schedule-json.ts';
+import type { TriggerOutcome } from '../../schedule/core/trigger.ts';
+import { parseTime } from '../../schedule/options.ts';
 import {
   scheduledAtOf,
   TRIGGER_TIMEOUT_MS,
   type TriggerCall,
   unconfirmedTrigger,
-} from '../../schedule/remote-trigger.js';
-import { runsIn } from '../../schedule/schedule-controls.js';
-import type { Command, CommandCall } from '../command.js';
-import { EXIT, UsageError } from '../exit.js';
-import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
-import { BUCKET_FLAGS, openPoolClient, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
-import { runLines, scheduleLines } from '../text/schedule-text.js';
-import { durationText } from '../text/time-text.js';
+} from '../../schedule/remote-trigger.ts';
+import { runsIn } from '../../schedule/schedule-controls.ts';
+import type { Command, CommandCall } from '../command.ts';
+import { EXIT, UsageError } from '../exit.ts';
+import { clusterClientFlags, openClient } from '../flags/cluster-flags.ts';
+import { BUCKET_FLAGS, openPoolClient, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.ts';
+import { runLines, scheduleLines } from '../text/schedule-text.ts';
+import { durationText } from '../text/time-text.ts';
 
 /** The cluster or pool on the command line. */
 interface Target {

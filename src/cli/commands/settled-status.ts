@@ -1,8 +1,8 @@
 // Repeats a status query where one round cannot tell a fault from a healthy cluster.
-import type { CallLimit, ClusterClient, ClusterStatus } from '../../client/index.js';
-import { mayBeStalled, STALL_MS } from '../../client/problems.js';
-import { followerTimeoutMs } from '../../client/silent-leader.js';
-import { pause } from '../../runtime/timeouts.js';
+import type { CallLimit, ClusterClient, ClusterStatus } from '../../client/index.ts';
+import { mayBeStalled, STALL_MS } from '../../client/problems.ts';
+import { followerTimeoutMs } from '../../client/silent-leader.ts';
+import { pause } from '../../runtime/timeouts.ts';
 
 /** The polling interval while a node may be stalled or dead. */
 const RECHECK_MS = 100;

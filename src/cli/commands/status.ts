@@ -1,11 +1,11 @@
-import { STATUS_LIMIT_MS } from '../../client/cluster-client.js';
-import { clusterVerdict } from '../../client/cluster-verdict.js';
-import { VoterClient } from '../../pool/client/pool-client.js';
-import { backendVerdict, electionVerdict, listedTroubles, poolVerdict } from '../../pool/client/pool-verdict.js';
-import { missingOf, poolTroublesOf } from '../../pool/client/voter-health.js';
-import { parseGivenElection } from '../../pool/core/shard-names.js';
-import type { Command } from '../command.js';
-import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
+import { STATUS_LIMIT_MS } from '../../client/cluster-client.ts';
+import { clusterVerdict } from '../../client/cluster-verdict.ts';
+import { VoterClient } from '../../pool/client/pool-client.ts';
+import { backendVerdict, electionVerdict, listedTroubles, poolVerdict } from '../../pool/client/pool-verdict.ts';
+import { missingOf, poolTroublesOf } from '../../pool/client/voter-health.ts';
+import { parseGivenElection } from '../../pool/core/shard-names.ts';
+import type { Command } from '../command.ts';
+import { clusterClientFlags, openClient } from '../flags/cluster-flags.ts';
 import {
   createQueryDriver,
   POOL_CLIENT_FLAGS,
@@ -13,11 +13,11 @@ import {
   PoolQuery,
   readTimeoutFlag,
   TIMEOUT_FLAG,
-} from '../flags/pool-flags.js';
-import { statusLines } from '../text/cluster-text.js';
-import { electionLines, overviewLines, voterLines } from '../text/pool-text.js';
-import { SHOWN_AS } from '../text/verdict-text.js';
-import { settledStatus } from './settled-status.js';
+} from '../flags/pool-flags.ts';
+import { statusLines } from '../text/cluster-text.ts';
+import { electionLines, overviewLines, voterLines } from '../text/pool-text.ts';
+import { SHOWN_AS } from '../text/verdict-text.ts';
+import { settledStatus } from './settled-status.ts';
 
 export const statusCommand: Command = {
   summary: 'shows the leader and every node of a cluster',

@@ -1,18 +1,18 @@
-import { GraftError } from '../../base/errors.js';
-import { parseNodeId } from '../../base/names.js';
-import { STEP_DOWN_LIMIT_MS } from '../../client/cluster-client.js';
-import { queryByGivenName } from '../../pool/client/given-names.js';
-import type { PoolClient, QueryOptions } from '../../pool/client/pool-client.js';
-import type { ElectionOverview } from '../../pool/client/pool-overview.js';
-import { type PoolName, parsePoolName } from '../../pool/core/ids.js';
-import { MAX_UNFINISHED } from '../../pool/core/profile.js';
-import { parseGivenElection, storedElections } from '../../pool/core/shard-names.js';
-import { pause } from '../../runtime/timeouts.js';
-import type { Command } from '../command.js';
-import { EXIT } from '../exit.js';
-import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
-import { BUCKET_FLAGS, openPoolClient, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
-import { durationText } from '../text/time-text.js';
+import { GraftError } from '../../base/errors.ts';
+import { parseNodeId } from '../../base/names.ts';
+import { STEP_DOWN_LIMIT_MS } from '../../client/cluster-client.ts';
+import { queryByGivenName } from '../../pool/client/given-names.ts';
+import type { PoolClient, QueryOptions } from '../../pool/client/pool-client.ts';
+import type { ElectionOverview } from '../../pool/client/pool-overview.ts';
+import { type PoolName, parsePoolName } from '../../pool/core/ids.ts';
+import { MAX_UNFINISHED } from '../../pool/core/profile.ts';
+import { parseGivenElection, storedElections } from '../../pool/core/shard-names.ts';
+import { pause } from '../../runtime/timeouts.ts';
+import type { Command } from '../command.ts';
+import { EXIT } from '../exit.ts';
+import { clusterClientFlags, openClient } from '../flags/cluster-flags.ts';
+import { BUCKET_FLAGS, openPoolClient, POOL_FLAGS, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.ts';
+import { durationText } from '../text/time-text.ts';
 
 export const stepDownCommand: Command = {
   summary: 'makes the leader hand over',

@@ -1,11 +1,11 @@
 // Reads logs without their lock, for `graft log` and `graft init`.
 import { readlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { GraftError } from '../../base/errors.js';
-import { type HostInspection, inspectHostLog } from '../../host/storage/inspect.js';
-import { inspectLog, LOCKED_NAME, type LogInspection } from '../../replica/storage/directory-log-storage.js';
-import { nodeFileSystem } from '../../storage/files/node-file-system.js';
-import { describeSelf, lifeOf, parseOwner } from '../../storage/lock/lock-owner.js';
+import { GraftError } from '../../base/errors.ts';
+import { type HostInspection, inspectHostLog } from '../../host/storage/inspect.ts';
+import { inspectLog, LOCKED_NAME, type LogInspection } from '../../replica/storage/directory-log-storage.ts';
+import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
+import { describeSelf, lifeOf, parseOwner } from '../../storage/lock/lock-owner.ts';
 
 const MAX_READ_ATTEMPTS = 10;
 

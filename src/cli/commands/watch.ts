@@ -1,17 +1,17 @@
-import { GraftError } from '../../base/errors.js';
-import { type ClusterClient, type ClusterStatus, changesBetween } from '../../client/index.js';
-import { overviewOf } from '../../pool/client/pool-overview.js';
-import { pause } from '../../runtime/timeouts.js';
-import type { Command, CommandCall } from '../command.js';
-import { EXIT } from '../exit.js';
-import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
-import { type FlagValues, INTERVAL_FLAG, readIntervalFlag } from '../flags/flags.js';
-import { minPollIntervalMs, POOL_CLIENT_FLAGS, PoolQuery } from '../flags/pool-flags.js';
-import type { Terminal } from '../output/terminal.js';
-import { changeText, statusLines } from '../text/cluster-text.js';
-import { PoolChanges } from '../text/pool-changes.js';
-import { overviewLines } from '../text/pool-text.js';
-import { clockTime } from '../text/time-text.js';
+import { GraftError } from '../../base/errors.ts';
+import { type ClusterClient, type ClusterStatus, changesBetween } from '../../client/index.ts';
+import { overviewOf } from '../../pool/client/pool-overview.ts';
+import { pause } from '../../runtime/timeouts.ts';
+import type { Command, CommandCall } from '../command.ts';
+import { EXIT } from '../exit.ts';
+import { clusterClientFlags, openClient } from '../flags/cluster-flags.ts';
+import { type FlagValues, INTERVAL_FLAG, readIntervalFlag } from '../flags/flags.ts';
+import { minPollIntervalMs, POOL_CLIENT_FLAGS, PoolQuery } from '../flags/pool-flags.ts';
+import type { Terminal } from '../output/terminal.ts';
+import { changeText, statusLines } from '../text/cluster-text.ts';
+import { PoolChanges } from '../text/pool-changes.ts';
+import { overviewLines } from '../text/pool-text.ts';
+import { clockTime } from '../text/time-text.ts';
 
 /** How many recent changes the live screen shows. */
 const MAX_RECENT = 12;

@@ -5,16 +5,9 @@ export interface Asset {
   readonly body: Buffer;
 }
 
-/**
- * The folder that the paths of the server map to. One script imports another by the same relative path in the
- * project and in the browser.
- */
-const ROOT = new URL('../', import.meta.url);
 const PAGE = 'dashboard/page/';
 /** The page of a pool. It uses files of the page of a cluster too. */
 const POOL_PAGE = `${PAGE}pool/`;
-/** The files that the page shares with the command line. */
-const SHARED: readonly string[] = ['text/time-text.js', 'dashboard/page-protocol.js'];
 
 const TYPES: ReadonlyMap<string, string> = new Map([
   ['html', 'text/html; charset=utf-8'],
@@ -24,20 +17,23 @@ const TYPES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Reads the files of the page, by path. They are read once at the start. So either the whole page is there or the start
- * fails, and no request can ever reach another file.
+ * Reads the files of the page, by path. They are read once at the start. So a file that cannot be read fails the start,
+ * and no request can ever reach another file.
+ * @param root the folder that the server's paths map to. Only a build has the page's scripts as JavaScript.
  */
-export async function readAssets(shown: 'cluster' | 'pool'): Promise<ReadonlyMap<string, Asset>> {
+export async function readAssets(
+  shown: 'cluster' | 'pool',
+  root = new URL('../', import.meta.url),
+): Promise<ReadonlyMap<string, Asset>> {
   const folders = shown === 'pool' ? [PAGE, POOL_PAGE] : [PAGE];
-  const listing = folders.map(async (folder) => (await readdir(new URL(folder, ROOT))).map((name) => folder + name));
+  const listing = folders.map(async (folder) => (await readdir(new URL(folder, root))).map((name) => folder + name));
   const names = (await Promise.all(listing)).flat();
-  const reading = [...names, ...SHARED].map(async (name) => {
+  const reading = names.map(async (name) => {
     const type = TYPES.get(name.split('.').at(-1) ?? '');
-    // Source maps and TypeScript files are not served.
     if (type === undefined) return [];
     // The page of the last folder takes the place of the other one.
     const path = name.endsWith('/index.html') ? '/' : `/${name}`;
-    return [[path, { type, body: await readFile(new URL(name, ROOT)) }] as const];
+    return [[path, { type, body: await readFile(new URL(name, root)) }] as const];
   });
   return new Map((await Promise.all(reading)).flat());
 }

@@ -4,24 +4,24 @@
 //   DashboardServer             serves the assets and the snapshots; RequestGuard rejects other sites
 //   page/                       runs in the browser, and renders the snapshots of page-protocol.ts
 
-import { GraftError } from '../../base/errors.js';
-import type { ClusterClient } from '../../client/index.js';
-import type { PoolOverview } from '../../pool/client/pool-overview.js';
-import { isShardOf } from '../../pool/client/spread-overview.js';
-import { parseGivenElection } from '../../pool/core/shard-names.js';
-import { pause } from '../../runtime/timeouts.js';
-import { isLoopback } from '../../transport/peers/addresses.js';
-import type { Command, CommandCall } from '../command.js';
-import { EXIT } from '../exit.js';
-import { clusterClientFlags, openClient } from '../flags/cluster-flags.js';
-import { type Flags, type FlagValues, INTERVAL_FLAG, parseListenAddress, readIntervalFlag } from '../flags/flags.js';
-import { minPollIntervalMs, POOL_CLIENT_FLAGS, PoolQuery } from '../flags/pool-flags.js';
-import { readAssets } from './assets.js';
-import { DashboardServer } from './dashboard-server.js';
-import { Observation, PollTimeout } from './observation.js';
-import type { PoolSnapshot, Snapshot } from './page-protocol.js';
-import { PoolObservation } from './pool-observation.js';
-import { parseAllowedNames } from './request-guard.js';
+import { GraftError } from '../../base/errors.ts';
+import type { ClusterClient } from '../../client/index.ts';
+import type { PoolOverview } from '../../pool/client/pool-overview.ts';
+import { isShardOf } from '../../pool/client/spread-overview.ts';
+import { parseGivenElection } from '../../pool/core/shard-names.ts';
+import { pause } from '../../runtime/timeouts.ts';
+import { isLoopback } from '../../transport/peers/addresses.ts';
+import type { Command, CommandCall } from '../command.ts';
+import { EXIT } from '../exit.ts';
+import { clusterClientFlags, openClient } from '../flags/cluster-flags.ts';
+import { type Flags, type FlagValues, INTERVAL_FLAG, parseListenAddress, readIntervalFlag } from '../flags/flags.ts';
+import { minPollIntervalMs, POOL_CLIENT_FLAGS, PoolQuery } from '../flags/pool-flags.ts';
+import { readAssets } from './assets.ts';
+import { DashboardServer } from './dashboard-server.ts';
+import { Observation, PollTimeout } from './observation.ts';
+import type { PoolSnapshot, Snapshot } from './page-protocol.ts';
+import { PoolObservation } from './pool-observation.ts';
+import { parseAllowedNames } from './request-guard.ts';
 
 const DEFAULT_LISTEN = '127.0.0.1:7480';
 const CLUSTER_TIMEOUT_MS = 1_000;
@@ -64,7 +64,8 @@ export const dashboardCommand: Command = {
     const page = readPageFlags(flags);
     const limitMs = flags.durationMs('timeout') ?? CLUSTER_TIMEOUT_MS;
     await using client = await openClient(call);
-    const source = new ClusterSource(client, limitMs);
+    const isPatient = flags.durationMs('timeout') !== undefined;
+    const source = new ClusterSource(client, new PollTimeout(limitMs, { isPatient }));
     await source.poll(signal);
     const stepDownClient = flags.switch('allow-step-down') ? client : undefined;
     return await serve(
@@ -168,15 +169,14 @@ class ClusterSource implements DashboardSource {
   /** When the last successful poll began. */
   #polledMs = 0;
 
-  constructor(client: ClusterClient, limitMs: number) {
+  constructor(client: ClusterClient, timeout: PollTimeout) {
     this.#client = client;
-    this.#timeout = new PollTimeout(limitMs);
+    this.#timeout = timeout;
   }
 
   async poll(signal: AbortSignal): Promise<void> {
     const begunMs = performance.now();
-    const status = await this.#client.status({ limitMs: this.#timeout.ms, signal });
-    this.#timeout.learn(status);
+    const status = await this.#timeout.poll((limitMs) => this.#client.status({ limitMs, signal }));
     this.#observation.take(status);
     this.#polledMs = begunMs;
   }

@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { GraftError } from '../../base/errors.js';
-import { parseJsonObject } from '../../base/json.js';
-import { isNodeId } from '../../base/names.js';
-import { ClusterClient } from '../../client/index.js';
-import { MAX_QUESTION_BYTES } from '../../transport/control/protocol.js';
-import { HttpListener, type ListenAddress } from '../../transport/http/listener.js';
-import { answerJson, readBody } from '../../transport/http/server.js';
-import { VERSION } from '../../version.js';
-import type { Asset } from './assets.js';
-import { OpenPages } from './open-pages.js';
-import type { PoolSnapshot, Snapshot } from './page-protocol.js';
-import { type GuardRefusal, RequestGuard } from './request-guard.js';
+import { GraftError } from '../../base/errors.ts';
+import { parseJsonObject } from '../../base/json.ts';
+import { isNodeId } from '../../base/names.ts';
+import { ClusterClient } from '../../client/index.ts';
+import { MAX_QUESTION_BYTES } from '../../transport/control/protocol.ts';
+import { HttpListener, type ListenAddress } from '../../transport/http/listener.ts';
+import { answerJson, readBody } from '../../transport/http/server.ts';
+import { VERSION } from '../../version.ts';
+import type { Asset } from './assets.ts';
+import { OpenPages } from './open-pages.ts';
+import type { PoolSnapshot, Snapshot } from './page-protocol.ts';
+import { type GuardRefusal, RequestGuard } from './request-guard.ts';
 
 /** Each open page needs one at a time. */
 const MAX_CONNECTIONS = 64;

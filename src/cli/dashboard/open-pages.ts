@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
-import { pause } from '../../runtime/timeouts.js';
-import { answerJson } from '../../transport/http/server.js';
-import type { Greeting, PageUpdate, PoolSnapshot, Snapshot } from './page-protocol.js';
+import { pause } from '../../runtime/timeouts.ts';
+import { answerJson } from '../../transport/http/server.ts';
+import type { Greeting, PageUpdate, PoolSnapshot, Snapshot } from './page-protocol.ts';
 
 /**
  * How long a request waits for the next snapshot. A browser has six connections to a server for all its tabs, so if each

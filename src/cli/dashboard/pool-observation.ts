@@ -1,12 +1,16 @@
-import { verdictMessages } from '../../base/verdict.js';
-import type { PoolOverview } from '../../pool/client/pool-overview.js';
-import { poolVerdict } from '../../pool/client/pool-verdict.js';
-import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.js';
-import { lastFailureText, problemText, shownProblemsOf, spreadText } from '../text/pool-text.js';
-import { scheduleViewOf } from '../text/schedule-text.js';
-import { elapsed } from '../text/time-text.js';
-import { SHOWN_AS } from '../text/verdict-text.js';
-import type { PastChange, PoolRow, PoolSnapshot, SpreadView, StateView } from './page-protocol.js';
+import { noAnswerText, verdictMessages } from '../../base/verdict.ts';
+import type { PoolOverview } from '../../pool/client/pool-overview.ts';
+import { poolVerdict } from '../../pool/client/pool-verdict.ts';
+import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.ts';
+import { scheduleFinding } from '../../schedule/core/schedule-finding.ts';
+import { byScheduleName } from '../../schedule/core/schedule-status.ts';
+import { lastFailureText, problemText, shownProblemsOf, sizeText, spreadText } from '../text/pool-text.ts';
+import { scheduleViewOf } from '../text/schedule-text.ts';
+import { elapsed } from '../text/time-text.ts';
+import { SHOWN_AS } from '../text/verdict-text.ts';
+import { FailingSchedules, standsAlone } from './failing-schedules.ts';
+import { MemberPresence } from './member-presence.ts';
+import type { PastChange, PoolRow, PoolSnapshot, ScheduleView, SpreadView } from './page-protocol.ts';
 
 const MAX_CHANGES = 100;
 /** A group whose names are longer in all is too much to read. This allows 100 numbered shards. */
@@ -16,6 +20,8 @@ const KINDS = { good: 'state', warn: 'trouble', bad: 'silent', unseen: 'obstacle
 /** The latest overview of a pool, and the changes that led to it. */
 export class PoolObservation {
   readonly #sinceMs: number;
+  readonly #presence = new MemberPresence();
+  readonly #failing = new FailingSchedules();
   #overview: PoolOverview;
   #seenMs: number;
   #moves: ReadonlyMap<string, ShardMoves>;
@@ -28,6 +34,7 @@ export class PoolObservation {
     this.#seenMs = atMs;
     this.#overview = first;
     this.#moves = new Map(first.spreads.map((spread) => [spread.group, new ShardMoves(spread)]));
+    this.#presence.take(first, atMs);
     this.take(first, atMs);
   }
 
@@ -45,7 +52,7 @@ export class PoolObservation {
       counts: poolCounts(overview, isSeen),
       troubles: isSeen ? verdictMessages(verdict) : [`Unreachable, so this is the last known state: ${this.#obstacle}`],
       spreads,
-      schedules: (overview.schedules ?? []).map(scheduleViewOf),
+      schedules: scheduleViews(overview),
       omittedSchedules: overview.omittedSchedules ?? 0,
       problems: problemRows(overview),
       hasVoters: overview.servers === undefined,
@@ -55,17 +62,24 @@ export class PoolObservation {
     };
   }
 
-  take(overview: PoolOverview, atMs: number): void {
-    if (overview.isUnreachable === true) {
-      this.recordOutage('neither a server nor a member answers', atMs);
+  take(polled: PoolOverview, atMs: number): void {
+    if (polled.isUnreachable === true) {
+      this.recordOutage(outageText(polled, this.#overview), atMs);
       return;
     }
+    const { held, successes } = this.#failing.take(polled.schedules ?? [], atMs);
+    const schedules = new Map([...(polled.schedules ?? []), ...held].map((each) => [each.name, each]));
+    const overview = { ...polled, schedules: [...schedules.values()].sort(byScheduleName) };
     if (this.#obstacle !== undefined) this.#note([{ atMs, kind: 'troubleOver', text: 'reachable again' }]);
-    this.#note(changesIn(backendRows(this.#overview), backendRows(overview), atMs));
+    const backendChanges = changesIn(backendRows(this.#overview), backendRows(overview), atMs);
+    if (overview.servers !== undefined && backendChanges.length > 0) this.#excuseMembers();
+    this.#note(backendChanges);
     // The shards of a group that has just gone may still be listed.
     const spreads = [...this.#overview.spreads, ...overview.spreads];
     this.#note(changesIn(electionRows(this.#overview), electionRows({ ...overview, spreads }), atMs));
-    this.#note(changesIn(alarmRows(this.#overview), alarmRows(overview), atMs));
+    const [before, after] = [alarmRows(this.#overview), alarmRows(overview)];
+    this.#note([...endedAlarms(before, after, successes, atMs), ...changesIn(before, after, atMs), ...successes]);
+    this.#note(this.#presence.take(overview, atMs));
     this.#takeSpreads(overview.spreads, atMs);
     this.#overview = overview;
     this.#seenMs = atMs;
@@ -75,6 +89,12 @@ export class PoolObservation {
   recordOutage(obstacle: string, atMs: number): void {
     if (this.#obstacle === undefined) this.#note([{ atMs, kind: 'obstacle', text: 'unreachable' }]);
     this.#obstacle = obstacle;
+    this.#excuseMembers();
+  }
+
+  #excuseMembers(): void {
+    const withdrawn = new Set(this.#presence.recordOutage());
+    this.#changes = this.#changes.filter(({ atMs, text }) => atMs !== this.#seenMs || !withdrawn.has(text));
   }
 
   /** A group is reported only while it has members, so one that appears or vanishes has gained or lost them all. */
@@ -94,6 +114,14 @@ export class PoolObservation {
   #note(changes: readonly PastChange[]): void {
     this.#changes = [...this.#changes, ...changes].slice(-MAX_CHANGES);
   }
+}
+
+/** Only the last response of JetStream has the names of its servers. */
+function outageText({ troubles }: PoolOverview, { servers = [] }: PoolOverview): string {
+  // The first message is about the members, which cannot be reached without the server.
+  const cause = troubles.slice(1).join('; ');
+  const unnamed = servers.map(({ server }) => server).filter((server) => !cause.includes(server));
+  return unnamed.length === 0 ? cause : `${noAnswerText('server', unnamed)}; ${cause}`;
 }
 
 function changesIn(before: readonly PoolRow[], after: readonly PoolRow[], atMs: number): readonly PastChange[] {
@@ -156,6 +184,15 @@ function electionRows({ elections, spreads }: PoolOverview): readonly PoolRow[] 
     });
 }
 
+/** A status may lack the runs, as that of a 2.0 member does. The member that reports the same error has run the job. */
+function scheduleViews({ schedules = [], problems }: PoolOverview): readonly ScheduleView[] {
+  const failures = new Map(problems.map(({ election, lastFailure }) => [String(election), lastFailure]));
+  return schedules.map((schedule) => {
+    const [view, failure] = [scheduleViewOf(schedule), failures.get(schedule.name)];
+    return !schedule.runs?.length && failure?.error === view.error ? { ...view, failedOn: failure.member } : view;
+  });
+}
+
 function problemRows(overview: PoolOverview): readonly PoolRow[] {
   const rows = shownProblemsOf(overview).map((problem): PoolRow => {
     const tone = problem.isFailing || problem.isLeaderless ? 'bad' : 'warn';
@@ -169,18 +206,37 @@ function drainingRows({ members }: PoolOverview): readonly PoolRow[] {
   return [...names].map((name) => ({ name, tone: 'warn', text: 'is draining', detail: '' }));
 }
 
+const SCHEDULE_ALARMS = { scheduleFailed: 'has failed', scheduleBlocked: 'is blocked', scheduleOverdue: 'is overdue' };
+
 /** The problems that go into the list of changes. Shards that lack a leader during a move would flood it. */
 function alarmRows(overview: PoolOverview): readonly PoolRow[] {
-  const failed = overview.problems.filter(({ lastFailure }) => lastFailure !== undefined);
-  const rows = failed.map(
-    ({ election }): PoolRow => ({ name: election, tone: 'warn', text: 'has failed', detail: '' }),
-  );
+  const { problems, schedules = [] } = overview;
+  const warning = (name: string, text: string): PoolRow => ({ name, tone: 'warn', text, detail: '' });
+  // A member reports a failure for a minute, even if the schedule has succeeded since.
+  const rows = problems
+    .filter(
+      ({ election, lastFailure }) => lastFailure !== undefined && !schedules.some(({ name }) => name === election),
+    )
+    .map(({ election }) => warning(election, 'has failed'));
+  const findings = schedules.filter(standsAlone).flatMap((schedule) => scheduleFinding(schedule) ?? []);
+  for (const { code, subject } of findings) rows.push(warning(`schedule ${subject}`, SCHEDULE_ALARMS[code]));
   const orphaned = poolVerdict(overview)
     .findings.filter(({ code }) => code === 'noCandidate')
     .map(({ subject: name }): PoolRow => ({ name, tone: 'bad', text: 'has no candidate', detail: '' }));
-  const members: StateView =
-    overview.memberCount === 0 ? { tone: 'bad', text: 'has no members' } : { tone: 'good', text: 'has members again' };
-  return [{ name: 'the pool', ...members, detail: '' }, ...rows, ...orphaned, ...drainingRows(overview)];
+  return [...rows, ...orphaned, ...drainingRows(overview)];
+}
+
+/** Leaves out a schedule that has succeeded, since that has a line of its own. */
+function endedAlarms(
+  before: readonly PoolRow[],
+  after: readonly PoolRow[],
+  successes: readonly PastChange[],
+  atMs: number,
+): readonly PastChange[] {
+  return before
+    .filter(({ name }) => !after.some((row) => row.name === name))
+    .filter(({ name }) => !successes.some(({ text }) => text.startsWith(`${name} `)))
+    .map(({ name, text }) => ({ atMs, kind: 'troubleOver', text: `the warning "${name} ${text}" has ended` }));
 }
 
 function counted(count: number, what: string): string {
@@ -221,10 +277,7 @@ class ShardMoves {
       kind,
       text: `${spread.group}: ${text}`,
     });
-    const changes = [
-      ...onlyIn(spread, last).map((member) => change('appeared', `${member} has joined`)),
-      ...onlyIn(last, spread).map((member) => change('silent', `${member} is gone`)),
-    ];
+    const changes: PastChange[] = [];
     // A whole move may happen between two polls.
     if (isEven(last) && (!isEven(spread) || gains(last, spread) > 0)) {
       this.#before = last;
@@ -255,7 +308,7 @@ class ShardMoves {
         .join(', '),
     }));
     const tone = isEven(spread) ? 'good' : atMs >= this.#allLedMs + ALARM_AFTER_MS ? 'bad' : 'warn';
-    return { group, shards, leaderless, holders, state: { tone, text: spreadText(spread) } };
+    return { group, size: sizeText(spread), leaderless, holders, state: { tone, text: spreadText(spread) } };
   }
 }
 
@@ -273,9 +326,4 @@ function ledIn({ holders }: SpreadOverview, session: number): number {
 
 function gains(before: SpreadOverview, after: SpreadOverview): number {
   return after.holders.reduce((sum, { session, led }) => sum + Math.max(0, led - ledIn(before, session)), 0);
-}
-
-function onlyIn(one: SpreadOverview, other: SpreadOverview): readonly string[] {
-  const known = new Set(other.holders.map(({ session }) => session));
-  return one.holders.filter(({ session }) => !known.has(session)).map(({ member }) => member);
 }

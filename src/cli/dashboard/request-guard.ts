@@ -1,8 +1,8 @@
 import { timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import { UsageError } from '../exit.js';
-import { TOKEN_HEADER } from './page-protocol.js';
+import { UsageError } from '../exit.ts';
+import { TOKEN_HEADER } from './page-protocol.ts';
 
 export interface GuardRefusal {
   readonly status: number;

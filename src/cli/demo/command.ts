@@ -1,11 +1,11 @@
-import { Node } from '../../election/node/node.js';
-import { MemoryLog } from '../../election/storage/term-log.js';
-import { MemoryJournal, Pool, Voter } from '../../pool/index.js';
-import { pause } from '../../runtime/timeouts.js';
-import type { Command, CommandCall } from '../command.js';
-import { EXIT } from '../exit.js';
-import type { Terminal } from '../output/terminal.js';
-import { clockTime } from '../text/time-text.js';
+import { Node } from '../../election/node/node.ts';
+import { MemoryLog } from '../../election/storage/term-log.ts';
+import { MemoryJournal, Pool, Voter } from '../../pool/index.ts';
+import { pause } from '../../runtime/timeouts.ts';
+import type { Command, CommandCall } from '../command.ts';
+import { EXIT } from '../exit.ts';
+import type { Terminal } from '../output/terminal.ts';
+import { clockTime } from '../text/time-text.ts';
 
 const POLL_MS = 2;
 /** The pause between two scenes, so that they can be read. */
@@ -41,7 +41,7 @@ export const poolDemoCommand: Command = {
 
 /** Imports the simulated network on demand, so that no other command loads the simulator. */
 async function memoryNetwork() {
-  const { MemoryNetwork, MockRpcDriver } = await import('../../testing/index.js');
+  const { MemoryNetwork, MockRpcDriver } = await import('../../testing/index.ts');
   const network = new MemoryNetwork({ delayMs: [0.2, 1] });
   return { network, MockRpcDriver };
 }

@@ -1,15 +1,15 @@
-import { describe } from '../../base/names.js';
-import { ClusterClient } from '../../client/index.js';
-import type { Inquirer } from '../../transport/control/inquirer.js';
-import { HttpInquirer, type HttpTlsOptions } from '../../transport/http/index.js';
-import { NatsInquirer } from '../../transport/nats/index.js';
-import { HTTP, withoutLogin } from '../../transport/peers/addresses.js';
-import type { CommandCall } from '../command.js';
-import { UsageError } from '../exit.js';
-import { durationText } from '../text/time-text.js';
-import { type Flag, type Flags, type FlagValues, readableFile } from './flags.js';
-import { NATS_FLAGS, natsSource, TLS_FLAGS } from './nats-flags.js';
-import { chooseProtocol } from './peer-protocol.js';
+import { describe } from '../../base/names.ts';
+import { ClusterClient } from '../../client/index.ts';
+import type { Inquirer } from '../../transport/control/inquirer.ts';
+import { HttpInquirer, type HttpTlsOptions } from '../../transport/http/index.ts';
+import { NatsInquirer } from '../../transport/nats/index.ts';
+import { HTTP, withoutLogin } from '../../transport/peers/addresses.ts';
+import type { CommandCall } from '../command.ts';
+import { UsageError } from '../exit.ts';
+import { durationText } from '../text/time-text.ts';
+import { type Flag, type Flags, type FlagValues, readableFile } from './flags.ts';
+import { NATS_FLAGS, natsSource, TLS_FLAGS } from './nats-flags.ts';
+import { chooseProtocol } from './peer-protocol.ts';
 
 const CLUSTER_FLAGS = {
   cluster: { short: 'c', value: 'NAME', env: 'GRAFT_CLUSTER', help: 'name of the cluster' },
@@ -60,7 +60,7 @@ async function createInquirer({ flags, env }: CommandCall): Promise<Inquirer> {
   if (http === undefined) return new NatsInquirer(await natsSource(flags, env, 'graft'));
   const { prefix, ...options } = { ...http, endpoints };
   if (chooseProtocol(flags, http.peers) === HTTP) return new HttpInquirer({ ...options, prefix });
-  const { GrpcInquirer } = await import('../../transport/grpc/index.js');
+  const { GrpcInquirer } = await import('../../transport/grpc/index.ts');
   return new GrpcInquirer(options);
 }
 

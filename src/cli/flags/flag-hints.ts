@@ -1,9 +1,9 @@
 // The library's errors name its options, such as `promiseMs`. This finds the flags that the values came from, so that the
-// commands need not repeat the library's checks. test/cli/flags/wrong-values.test.ts fails when a pattern stops matching.
-import { describe } from '../../base/names.js';
-import { shownPath } from '../../transport/credential-files.js';
-import { withoutLogin } from '../../transport/peers/addresses.js';
-import type { FlagValues } from './flags.js';
+// commands need not repeat the library's checks. test/cli/flags/wrong-values.live.full.test.ts fails when a pattern stops matching.
+import { describe } from '../../base/names.ts';
+import { shownPath } from '../../transport/credential-files.ts';
+import { withoutLogin } from '../../transport/peers/addresses.ts';
+import type { FlagValues } from './flags.ts';
 
 /** Returns a value as a message may show it, or `undefined` if it may be a secret. */
 type Show = (value: string) => string | undefined;

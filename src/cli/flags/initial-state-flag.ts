@@ -1,6 +1,6 @@
-import { describe } from '../../base/names.js';
-import { UsageError } from '../exit.js';
-import type { Flags, FlagValues } from './flags.js';
+import { describe } from '../../base/names.ts';
+import { UsageError } from '../exit.ts';
+import type { Flags, FlagValues } from './flags.ts';
 
 const NAME = 'initial-cluster-state';
 

@@ -1,17 +1,17 @@
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
-import { causeText, GraftError } from '../../base/errors.js';
-import { isRecord } from '../../base/json.js';
-import { describe } from '../../base/names.js';
-import { warn } from '../../runtime/warnings.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { isRecord } from '../../base/json.ts';
+import { describe } from '../../base/names.ts';
+import { warn } from '../../runtime/warnings.ts';
 import {
   isDataUri,
   localPath,
   readCredentialFile,
   readPasswordFile,
   shownPath,
-} from '../../transport/credential-files.js';
-import { UsageError } from '../exit.js';
+} from '../../transport/credential-files.ts';
+import { UsageError } from '../exit.ts';
 
 /** Only a `file` expands `~` and variables, since a password may contain such characters. */
 const FIELDS = {

@@ -1,15 +1,15 @@
-import { isTimingsName, RELAXED_TIMINGS, type Timings } from '../../base/timings.js';
-import type { GrpcRpcDriver } from '../../transport/grpc/index.js';
-import { HttpRpcDriver } from '../../transport/http/index.js';
-import { NatsRpcDriver } from '../../transport/nats/index.js';
-import { HTTP } from '../../transport/peers/addresses.js';
-import { Credentials } from '../../transport/peers/credentials.js';
-import type { CommandCall } from '../command.js';
-import { UsageError } from '../exit.js';
-import { readHttpFlags } from './cluster-flags.js';
-import type { Flags, FlagValues } from './flags.js';
-import { natsSource } from './nats-flags.js';
-import { chooseProtocol, parseListenFlag } from './peer-protocol.js';
+import { isTimingsName, RELAXED_TIMINGS, type Timings } from '../../base/timings.ts';
+import type { GrpcRpcDriver } from '../../transport/grpc/index.ts';
+import { HttpRpcDriver } from '../../transport/http/index.ts';
+import { NatsRpcDriver } from '../../transport/nats/index.ts';
+import { HTTP } from '../../transport/peers/addresses.ts';
+import { Credentials } from '../../transport/peers/credentials.ts';
+import type { CommandCall } from '../command.ts';
+import { UsageError } from '../exit.ts';
+import { readHttpFlags } from './cluster-flags.ts';
+import type { Flags, FlagValues } from './flags.ts';
+import { natsSource } from './nats-flags.ts';
+import { chooseProtocol, parseListenFlag } from './peer-protocol.ts';
 
 export const NODE_FLAGS = {
   cluster: { short: 'c', value: 'NAME', env: 'GRAFT_CLUSTER', help: 'name of the cluster' },
@@ -88,7 +88,7 @@ export async function createDriver(
     // The driver reads these files only after the log has been created, and warns about them then.
     await new Credentials(options).read(() => undefined);
     if (protocol === HTTP) return new HttpRpcDriver({ ...options, prefix });
-    const grpc = await import('../../transport/grpc/index.js');
+    const grpc = await import('../../transport/grpc/index.ts');
     return new grpc.GrpcRpcDriver(options);
   }
   if (listenText !== undefined) throw new UsageError('--listen is for nodes over HTTP or gRPC: give --peers too');

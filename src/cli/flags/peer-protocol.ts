@@ -1,8 +1,8 @@
-import { describe } from '../../base/names.js';
-import type { ListenAddress } from '../../transport/http/listener.js';
-import { GRPC, HTTP, type PeerProtocol, withoutLogin } from '../../transport/peers/addresses.js';
-import { UsageError } from '../exit.js';
-import { type FlagValues, parseListenAddress } from './flags.js';
+import { describe } from '../../base/names.ts';
+import type { ListenAddress } from '../../transport/http/listener.ts';
+import { GRPC, HTTP, type PeerProtocol, withoutLogin } from '../../transport/peers/addresses.ts';
+import { UsageError } from '../exit.ts';
+import { type FlagValues, parseListenAddress } from './flags.ts';
 
 /** A URL on the command line. */
 interface GivenUrl {

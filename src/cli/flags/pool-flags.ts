@@ -1,24 +1,24 @@
-import { MAX_TIMER_MS } from '../../base/instants.js';
-import { JetstreamBucketDriver } from '../../pool/buckets/jetstream/jetstream-bucket-driver.js';
-import { POSTGRES_BUCKET, PostgresBucketDriver } from '../../pool/buckets/postgres/postgres-bucket-driver.js';
+import { MAX_TIMER_MS } from '../../base/instants.ts';
+import { JetstreamBucketDriver } from '../../pool/buckets/jetstream/jetstream-bucket-driver.ts';
+import { POSTGRES_BUCKET, PostgresBucketDriver } from '../../pool/buckets/postgres/postgres-bucket-driver.ts';
 import {
   DEFAULT_SCHEMA,
   parsePostgresSchema,
   parsePostgresSource,
-} from '../../pool/buckets/postgres/postgres-options.js';
-import { queryByGivenName } from '../../pool/client/given-names.js';
-import { BucketClient, type PoolClient, VoterClient } from '../../pool/client/pool-client.js';
-import type { PoolOverview } from '../../pool/client/pool-overview.js';
-import { type ElectionName, parsePoolName } from '../../pool/core/ids.js';
-import { storedElections } from '../../pool/core/shard-names.js';
-import type { PoolName } from '../../pool/index.js';
-import type { FoundLeader } from '../../pool/member/leaders/leader-source.js';
-import { DEFAULT_BUCKET, DEFAULT_PROMISE_MS } from '../../pool/member/options.js';
-import { NatsRpcDriver } from '../../transport/nats/index.js';
-import type { CommandCall } from '../command.js';
-import { durationText } from '../text/time-text.js';
-import type { Flags, FlagValues } from './flags.js';
-import { jetstreamApiPrefix, NATS_FLAGS, natsSource, TLS_FLAGS } from './nats-flags.js';
+} from '../../pool/buckets/postgres/postgres-options.ts';
+import { queryByGivenName } from '../../pool/client/given-names.ts';
+import { BucketClient, type PoolClient, VoterClient } from '../../pool/client/pool-client.ts';
+import type { PoolOverview } from '../../pool/client/pool-overview.ts';
+import { type ElectionName, parsePoolName } from '../../pool/core/ids.ts';
+import { storedElections } from '../../pool/core/shard-names.ts';
+import type { PoolName } from '../../pool/index.ts';
+import type { FoundLeader } from '../../pool/member/leaders/leader-source.ts';
+import { DEFAULT_BUCKET, DEFAULT_PROMISE_MS } from '../../pool/member/options.ts';
+import { NatsRpcDriver } from '../../transport/nats/index.ts';
+import type { CommandCall } from '../command.ts';
+import { durationText } from '../text/time-text.ts';
+import type { Flags, FlagValues } from './flags.ts';
+import { jetstreamApiPrefix, NATS_FLAGS, natsSource, TLS_FLAGS } from './nats-flags.ts';
 
 export const POOL_FLAGS = {
   pool: { value: 'NAME', help: 'name of the pool, the same in every instance of the service' },

@@ -1,8 +1,9 @@
-import { causeText } from '../../base/errors.js';
-import type { PromClientLike, RegistryLike } from '../../metrics/index.js';
-import { HttpListener, type ListenAddress } from '../../transport/http/listener.js';
-import { UsageError } from '../exit.js';
-import { type FlagValues, parseListenAddress } from '../flags/flags.js';
+import { causeText } from '../../base/errors.ts';
+import { isNotInstalled } from '../../base/optional-packages.ts';
+import type { PromClientLike, RegistryLike } from '../../metrics/index.ts';
+import { HttpListener, type ListenAddress } from '../../transport/http/listener.ts';
+import { UsageError } from '../exit.ts';
+import { type FlagValues, parseListenAddress } from '../flags/flags.ts';
 
 /** In order of preference. */
 const PROMETHEUS_CLIENTS = ['prom-client', '@prometheus-io/client'] as const;
@@ -116,7 +117,7 @@ async function loadPrometheus(): Promise<Prometheus | string> {
     } catch (cause) {
       // Further lines list the files that required the module.
       const [reason = ''] = causeText(cause).split('\n');
-      if (!reason.includes(`Cannot find package '${name}'`)) problems.push(`${name} does not load: ${reason}`);
+      if (!isNotInstalled(name, cause)) problems.push(`${name} does not load: ${reason}`);
     }
   }
   return [INSTALL_ADVICE, ...problems].join('. ');

@@ -1,5 +1,5 @@
 import v8 from 'node:v8';
-import { processLimits } from '../../replica/limits/memory-limits.js';
+import { processLimits } from '../../replica/limits/memory-limits.ts';
 
 const FLAG = '--heap-growing-percent';
 const PERCENT = 25;

@@ -1,17 +1,17 @@
 import { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
-import { MAX_TIMER_MS } from '../../base/instants.js';
-import type { RpcDriver } from '../../election/rpc-driver.js';
-import { Attempt } from '../../runtime/timeouts.js';
-import { readCredentialFile } from '../../transport/credential-files.js';
-import type { NatsServerInfoLike } from '../../transport/nats/connection-like.js';
-import { NatsLink, NatsRpcDriver } from '../../transport/nats/index.js';
-import { parseServers } from '../../transport/nats/own-connection/server-address.js';
-import { isLoopback } from '../../transport/peers/addresses.js';
-import type { CommandCall } from '../command.js';
-import { UsageError } from '../exit.js';
-import type { FlagValues } from '../flags/flags.js';
-import { natsSource } from '../flags/nats-flags.js';
+import { MAX_TIMER_MS } from '../../base/instants.ts';
+import type { RpcDriver } from '../../election/rpc-driver.ts';
+import { Attempt } from '../../runtime/timeouts.ts';
+import { readCredentialFile } from '../../transport/credential-files.ts';
+import type { NatsServerInfoLike } from '../../transport/nats/connection-like.ts';
+import { NatsLink, NatsRpcDriver } from '../../transport/nats/index.ts';
+import { parseServers } from '../../transport/nats/own-connection/server-address.ts';
+import { isLoopback } from '../../transport/peers/addresses.ts';
+import type { CommandCall } from '../command.ts';
+import { UsageError } from '../exit.ts';
+import type { FlagValues } from '../flags/flags.ts';
+import { natsSource } from '../flags/nats-flags.ts';
 
 const SHARED_CA =
   '--client-ca and --tlsca have the same CA, so every client can use the peer port without a token, and with --allow-admin take backups ' +

@@ -3,13 +3,13 @@
 import { isUtf8 } from 'node:buffer';
 import { stat } from 'node:fs/promises';
 import { addAbortSignal } from 'node:stream';
-import { GraftError } from '../../base/errors.js';
-import { KV_TIMEOUT_MS } from '../../kv/client/kv-client.js';
-import { MAX_VALUE_BYTES } from '../../kv/protocol/kv-protocol.js';
-import { TimeLimit } from '../../runtime/timeouts.js';
-import { warn } from '../../runtime/warnings.js';
-import type { CommandCall } from '../command.js';
-import { UsageError } from '../exit.js';
+import { GraftError } from '../../base/errors.ts';
+import { KV_TIMEOUT_MS } from '../../kv/client/kv-client.ts';
+import { MAX_VALUE_BYTES } from '../../kv/protocol/kv-protocol.ts';
+import { TimeLimit } from '../../runtime/timeouts.ts';
+import { warn } from '../../runtime/warnings.ts';
+import type { CommandCall } from '../command.ts';
+import { UsageError } from '../exit.ts';
 
 /** How other commands are told to read the standard input, and what a shell passes for `<(command)`. */
 const STREAM_NAME = /^@?(?:-|\/dev\/stdin|\/(?:dev|proc\/self)\/fd\/\d+)$/;

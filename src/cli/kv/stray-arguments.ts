@@ -1,7 +1,7 @@
 // The messages for arguments that `graft kv` and its client commands do not take. The usual ones would quote the
 // argument, which here may be a secret value.
-import { describe } from '../../base/names.js';
-import type { StrayArguments } from '../flags/flags.js';
+import { describe } from '../../base/names.ts';
+import type { StrayArguments } from '../flags/flags.ts';
 
 /** Each client command, followed by its names in other stores. */
 const SYNONYMS: readonly (readonly string[])[] = [

@@ -1,6 +1,6 @@
 // Fits tables and lines into the width of a terminal. Piped output has an infinite width, and passes unchanged.
 import { stripVTControlCharacters } from 'node:util';
-import { shownWidth, table } from './terminal.js';
+import { shownWidth, table } from './terminal.ts';
 
 const GAP = 2;
 /** A column is not wrapped to less than this. */

@@ -2,7 +2,7 @@ import { constants, openSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import { WriteStream } from 'node:tty';
-import { pause } from '../../runtime/timeouts.js';
+import { pause } from '../../runtime/timeouts.ts';
 
 /** How long a slow reader still has after the process is asked to exit. */
 const FLUSH_GRACE_MS = 1_000;

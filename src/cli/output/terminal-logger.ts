@@ -1,9 +1,9 @@
-import { GraftError } from '../../base/errors.js';
-import { printable } from '../../base/printable.js';
-import { type Advice, advise } from '../../base/remedies.js';
-import type { LoggerLike } from '../../pool/index.js';
-import { clockTime } from '../text/time-text.js';
-import type { Terminal } from './terminal.js';
+import { GraftError } from '../../base/errors.ts';
+import { printable } from '../../base/printable.ts';
+import { type Advice, advise } from '../../base/remedies.ts';
+import type { LoggerLike } from '../../pool/index.ts';
+import { clockTime } from '../text/time-text.ts';
+import type { Terminal } from './terminal.ts';
 
 /** Logs to the standard error: one line per entry, or one object with `--json`. */
 export function terminalLogger(terminal: Terminal): LoggerLike {

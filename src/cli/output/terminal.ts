@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
-import { printable } from '../../base/printable.js';
-import type { Output } from './output.js';
+import { printable } from '../../base/printable.ts';
+import type { Output } from './output.ts';
 
 /** Notes are dropped while this many bytes are unread, so that they cannot fill the memory. */
 const MAX_UNREAD_BYTES = 65_536;

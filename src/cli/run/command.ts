@@ -1,20 +1,20 @@
-import { MAX_FIRST_TERM } from '../../election/core/options.js';
-import { ElectorShell } from '../../election/node/elector-shell.js';
-import { Node } from '../../election/node/node.js';
-import { NodeMetrics, type Watched } from '../../metrics/index.js';
-import type { Command, CommandCall } from '../command.js';
-import { UsageError } from '../exit.js';
-import { transportFlags } from '../flags/cluster-flags.js';
-import type { FlagValues } from '../flags/flags.js';
-import { createDriver, NODE_FLAGS, readTimingFlags, SERVING_FLAGS, TIMING_FLAGS } from '../flags/node-flags.js';
-import { serveMetrics } from '../http/status-server.js';
-import { findProgram } from './find-program.js';
-import type { Margins } from './guard/watchdog.js';
-import { type JoinOptions, ProgramRun } from './program-run.js';
-import { fitMargins, PROGRAM_FLAGS, readMarginFlags } from './run-flags.js';
-import { RunLog } from './run-log.js';
-import { readScheduleFlags, SCHEDULE_DETAILS, SCHEDULE_FLAGS } from './schedule-flags.js';
-import type { Participant } from './supervisor.js';
+import { MAX_FIRST_TERM } from '../../election/core/options.ts';
+import { ElectorShell } from '../../election/node/elector-shell.ts';
+import { Node } from '../../election/node/node.ts';
+import { NodeMetrics, type Watched } from '../../metrics/index.ts';
+import type { Command, CommandCall } from '../command.ts';
+import { UsageError } from '../exit.ts';
+import { transportFlags } from '../flags/cluster-flags.ts';
+import type { FlagValues } from '../flags/flags.ts';
+import { createDriver, NODE_FLAGS, readTimingFlags, SERVING_FLAGS, TIMING_FLAGS } from '../flags/node-flags.ts';
+import { serveMetrics } from '../http/status-server.ts';
+import { findProgram } from './find-program.ts';
+import type { Margins } from './guard/watchdog.ts';
+import { type JoinOptions, ProgramRun } from './program-run.ts';
+import { fitMargins, PROGRAM_FLAGS, readMarginFlags } from './run-flags.ts';
+import { RunLog } from './run-log.ts';
+import { readScheduleFlags, SCHEDULE_DETAILS, SCHEDULE_FLAGS } from './schedule-flags.ts';
+import type { Participant } from './supervisor.ts';
 
 export const runCommand: Command = {
   summary: 'runs a program only while this node is the leader',

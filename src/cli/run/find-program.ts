@@ -1,6 +1,6 @@
 import { access, constants, stat } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { UsageError } from '../exit.js';
+import { UsageError } from '../exit.ts';
 
 export interface ProgramCall {
   readonly command: string;

@@ -1,11 +1,11 @@
-import { PoolMetrics } from '../../metrics/index.js';
-import { parseElectionName } from '../../pool/core/ids.js';
-import { MAX_SHARDS } from '../../pool/core/shards.js';
-import { Pool } from '../../pool/index.js';
-import { DEFAULT_PROMISE_MS, defaultMemberName, type KeeperOptions } from '../../pool/member/options.js';
-import type { Command, CommandCall } from '../command.js';
-import type { Flags, FlagValues } from '../flags/flags.js';
-import { NODE_FLAGS } from '../flags/node-flags.js';
+import { PoolMetrics } from '../../metrics/index.ts';
+import { parseElectionName } from '../../pool/core/ids.ts';
+import { MAX_SHARDS } from '../../pool/core/shards.ts';
+import { Pool } from '../../pool/index.ts';
+import { DEFAULT_PROMISE_MS, defaultMemberName, type KeeperOptions } from '../../pool/member/options.ts';
+import type { Command, CommandCall } from '../command.ts';
+import type { Flags, FlagValues } from '../flags/flags.ts';
+import { NODE_FLAGS } from '../flags/node-flags.ts';
 import {
   BUCKET_FLAGS,
   createBucketDriver,
@@ -14,16 +14,16 @@ import {
   POOL_TRANSPORT_FLAGS,
   readBackendFlags,
   readPostgresFlags,
-} from '../flags/pool-flags.js';
-import { serveMetrics } from '../http/status-server.js';
-import { durationText } from '../text/time-text.js';
-import { findProgram } from './find-program.js';
-import type { Margins } from './guard/watchdog.js';
-import { ProgramRun } from './program-run.js';
-import { defaultMargins, marginsWithoutVoters, PROGRAM_FLAGS } from './run-flags.js';
-import { RunLog } from './run-log.js';
-import { readScheduleFlags, SCHEDULE_DETAILS, SCHEDULE_FLAGS } from './schedule-flags.js';
-import type { Participant } from './supervisor.js';
+} from '../flags/pool-flags.ts';
+import { serveMetrics } from '../http/status-server.ts';
+import { durationText } from '../text/time-text.ts';
+import { findProgram } from './find-program.ts';
+import type { Margins } from './guard/watchdog.ts';
+import { ProgramRun } from './program-run.ts';
+import { defaultMargins, marginsWithoutVoters, PROGRAM_FLAGS } from './run-flags.ts';
+import { RunLog } from './run-log.ts';
+import { readScheduleFlags, SCHEDULE_DETAILS, SCHEDULE_FLAGS } from './schedule-flags.ts';
+import type { Participant } from './supervisor.ts';
 
 const MEMBER_FLAGS = {
   ...POOL_FLAGS,

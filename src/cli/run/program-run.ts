@@ -1,12 +1,12 @@
-import { FINISH_MS, type ScheduledJob } from '../../schedule/options.js';
-import type { CommandCall } from '../command.js';
-import { EXIT, endAtOnce, failureText } from '../exit.js';
-import type { ProgramCall } from './find-program.js';
-import { FIRST_PROCESS_ADVICE, staysFirstProcess } from './first-process.js';
-import { GuardProcess } from './guard/guard-process.js';
-import { readGraceFlag, readOnExitFlag } from './run-flags.js';
-import type { RunLog } from './run-log.js';
-import type { ProgramSchedule } from './schedule-flags.js';
+import { FINISH_MS, type ScheduledJob } from '../../schedule/options.ts';
+import type { CommandCall } from '../command.ts';
+import { EXIT, endAtOnce, failureText } from '../exit.ts';
+import type { ProgramCall } from './find-program.ts';
+import { FIRST_PROCESS_ADVICE, staysFirstProcess } from './first-process.ts';
+import { GuardProcess } from './guard/guard-process.ts';
+import { readGraceFlag, readOnExitFlag } from './run-flags.ts';
+import type { RunLog } from './run-log.ts';
+import type { ProgramSchedule } from './schedule-flags.ts';
 import {
   type OnExit,
   type Participant,
@@ -14,7 +14,7 @@ import {
   RETRY_BACKOFF,
   Supervisor,
   type SupervisorOptions,
-} from './supervisor.js';
+} from './supervisor.ts';
 
 /** Added to `--grace` for the drain timeout, since killing a program takes a moment. */
 const KILLING_MS = 2_000;

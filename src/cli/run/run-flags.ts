@@ -1,9 +1,9 @@
-import { leaseDurationMs } from '../../base/lease.js';
-import { DEFAULT_TIMINGS, type Timings } from '../../base/timings.js';
-import { UsageError } from '../exit.js';
-import type { Flags, FlagValues } from '../flags/flags.js';
-import type { Margins } from './guard/watchdog.js';
-import { ON_EXIT, type OnExit } from './supervisor.js';
+import { leaseDurationMs } from '../../base/lease.ts';
+import { DEFAULT_TIMINGS, type Timings } from '../../base/timings.ts';
+import { UsageError } from '../exit.ts';
+import type { Flags, FlagValues } from '../flags/flags.ts';
+import type { Margins } from './guard/watchdog.ts';
+import { ON_EXIT, type OnExit } from './supervisor.ts';
 
 export const PROGRAM_FLAGS = {
   'on-exit': {

@@ -1,9 +1,9 @@
-import { GraftError } from '../../base/errors.js';
-import { advise } from '../../base/remedies.js';
-import type { LoggerLike } from '../../runtime/logger.js';
-import type { Terminal } from '../output/terminal.js';
-import { COMMAND_ADVICE } from '../output/terminal-logger.js';
-import { clockTime } from '../text/time-text.js';
+import { GraftError } from '../../base/errors.ts';
+import { advise } from '../../base/remedies.ts';
+import type { LoggerLike } from '../../runtime/logger.ts';
+import type { Terminal } from '../output/terminal.ts';
+import { COMMAND_ADVICE } from '../output/terminal-logger.ts';
+import { clockTime } from '../text/time-text.ts';
 
 /** The log entries of `graft run`. They go to the standard error, since the program owns the standard output. */
 type RunLogEntry =

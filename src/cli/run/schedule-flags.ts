@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { fullCauseText } from '../../base/errors.js';
-import { type CronLike, DEFAULT_TIMEZONE, parseCron, timetableOf } from '../../schedule/cron.js';
+import { fullCauseText } from '../../base/errors.ts';
+import { type CronLike, DEFAULT_TIMEZONE, parseCron, timetableOf } from '../../schedule/cron.ts';
 import {
   DEFAULT_CATCH_UP_MS,
   DEFAULT_MAX_ATTEMPTS,
@@ -10,9 +10,9 @@ import {
   parseScheduleCall,
   SCHEDULE_STORE,
   type ScheduleStore,
-} from '../../schedule/options.js';
-import { UsageError } from '../exit.js';
-import type { Flags, FlagValues } from '../flags/flags.js';
+} from '../../schedule/options.ts';
+import { UsageError } from '../exit.ts';
+import type { Flags, FlagValues } from '../flags/flags.ts';
 
 export const SCHEDULE_FLAGS = {
   schedule: { value: 'PATTERN', help: "run PROGRAM at the times of a cron pattern, such as '0 3 * * *'" },

@@ -1,16 +1,16 @@
 import { constants } from 'node:os';
-import { BackOff, type BackOffOptions } from '../../base/backoff.js';
-import { GraftError } from '../../base/errors.js';
-import type { Leadership, LeadOptions, RetryOptions } from '../../pool/index.js';
-import { machineClocks, SteplessWallTime } from '../../runtime/machine-clocks.js';
-import { pause } from '../../runtime/timeouts.js';
-import { RunInterrupted, type ScheduledJob, type ScheduledRun, timeToStopMs } from '../../schedule/options.js';
-import type { ProgramCall } from './find-program.js';
-import type { ProgramEnd } from './guard/guard-messages.js';
-import { GuardedProgram, type GuardProcess } from './guard/guard-process.js';
-import { leaseEndFrom, type Margins, Ticker } from './guard/watchdog.js';
-import type { RunLog } from './run-log.js';
-import type { ProgramSchedule } from './schedule-flags.js';
+import { BackOff, type BackOffOptions } from '../../base/backoff.ts';
+import { GraftError } from '../../base/errors.ts';
+import type { Leadership, LeadOptions, RetryOptions } from '../../pool/index.ts';
+import { machineClocks, SteplessWallTime } from '../../runtime/machine-clocks.ts';
+import { pause } from '../../runtime/timeouts.ts';
+import { RunInterrupted, type ScheduledJob, type ScheduledRun, timeToStopMs } from '../../schedule/options.ts';
+import type { ProgramCall } from './find-program.ts';
+import type { ProgramEnd } from './guard/guard-messages.ts';
+import { GuardedProgram, type GuardProcess } from './guard/guard-process.ts';
+import { leaseEndFrom, type Margins, Ticker } from './guard/watchdog.ts';
+import type { RunLog } from './run-log.ts';
+import type { ProgramSchedule } from './schedule-flags.ts';
 
 /** A run that lasted this long counts as a success, however it ended. */
 const HEALTHY_RUN_MS = 10_000;

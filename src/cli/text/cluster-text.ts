@@ -1,16 +1,16 @@
-import type { ReplicaMember, TransferProgress } from '../../base/states.js';
-import { verdictMessages } from '../../base/verdict.js';
-import { clusterSchedules, omittedScheduleCount } from '../../client/cluster-schedules.js';
-import { clusterVerdict } from '../../client/cluster-verdict.js';
-import { timingsNotices } from '../../client/differing-timings.js';
-import type { ClusterChange, ClusterStatus, NodeReport } from '../../client/index.js';
-import { leaderText } from '../../client/silent-leader.js';
-import { fitLines, fitTable } from '../output/fit.js';
-import { type Terminal, table } from '../output/terminal.js';
-import { summariseGroups } from './groups-text.js';
-import { scheduleLines } from './schedule-text.js';
-import { brief, elapsed } from './time-text.js';
-import { SHOWN_AS, warningLines } from './verdict-text.js';
+import type { ReplicaMember, TransferProgress } from '../../base/states.ts';
+import { verdictMessages } from '../../base/verdict.ts';
+import { clusterSchedules, omittedScheduleCount } from '../../client/cluster-schedules.ts';
+import { clusterVerdict } from '../../client/cluster-verdict.ts';
+import { timingsNotices } from '../../client/differing-timings.ts';
+import type { ClusterChange, ClusterStatus, NodeReport } from '../../client/index.ts';
+import { leaderText } from '../../client/silent-leader.ts';
+import { fitLines, fitTable } from '../output/fit.ts';
+import { type Terminal, table } from '../output/terminal.ts';
+import { summariseGroups } from './groups-text.ts';
+import { scheduleLines } from './schedule-text.ts';
+import { brief, elapsed } from './time-text.ts';
+import { SHOWN_AS, warningLines } from './verdict-text.ts';
 
 const HEADINGS: readonly string[] = [
   '',

@@ -1,8 +1,8 @@
-import { describe } from '../../base/names.js';
-import { GROUP_PROBLEMS, type GroupProblem, type GroupsStatus, MAX_NAMED_GROUPS } from '../../base/states.js';
-import { countGroups, dominantZone } from '../../client/cluster-verdict.js';
-import type { NodeReport } from '../../client/index.js';
-import type { GroupsSummary } from '../dashboard/page-protocol.js';
+import { describe } from '../../base/names.ts';
+import { GROUP_PROBLEMS, type GroupProblem, type GroupsStatus, MAX_NAMED_GROUPS } from '../../base/states.ts';
+import { countGroups, dominantZone } from '../../client/cluster-verdict.ts';
+import type { NodeReport } from '../../client/index.ts';
+import type { GroupsSummary } from '../dashboard/page-protocol.ts';
 
 const HEADINGS: readonly string[] = ['groups', 'leading', 'resting', 'queued', 'unhealthy', 'log'];
 

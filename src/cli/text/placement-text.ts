@@ -1,11 +1,11 @@
 // The output of `graft groups`.
-import { describe } from '../../base/names.js';
-import type { GroupsSource, ShownGroup } from '../../client/remote-groups.js';
-import type { DescribedMember, GroupDescription } from '../../transport/control/group-description.js';
-import { fitLines } from '../output/fit.js';
-import { type Terminal, table } from '../output/terminal.js';
-import { behindText, percentOf } from './cluster-text.js';
-import { warningLines } from './verdict-text.js';
+import { describe } from '../../base/names.ts';
+import type { GroupsSource, ShownGroup } from '../../client/remote-groups.ts';
+import type { DescribedMember, GroupDescription } from '../../transport/control/group-description.ts';
+import { fitLines } from '../output/fit.ts';
+import { type Terminal, table } from '../output/terminal.ts';
+import { behindText, percentOf } from './cluster-text.ts';
+import { warningLines } from './verdict-text.ts';
 
 export function groupListLines(
   cluster: string,

@@ -1,8 +1,8 @@
-import type { ElectionOverview, PoolOverview } from '../../pool/client/pool-overview.js';
-import { listedTroubles, poolVerdict, workProblemsOf } from '../../pool/client/pool-verdict.js';
-import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.js';
-import { compareNames } from '../../pool/core/shards.js';
-import { spreadText, workErrorText } from './pool-text.js';
+import type { ElectionOverview, PoolOverview } from '../../pool/client/pool-overview.ts';
+import { listedTroubles, poolVerdict, workProblemsOf } from '../../pool/client/pool-verdict.ts';
+import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.ts';
+import { compareNames } from '../../pool/core/shards.ts';
+import { sizeText, spreadText, workErrorText } from './pool-text.ts';
 
 /** More changes than this in one shard group and one poll are summarised. */
 const MAX_LISTED = 5;
@@ -52,11 +52,9 @@ export class PoolChanges {
 
   /** Empty if the counts are unchanged, since an overview of a large group lists varying shards. */
   #summaryOf(spread: SpreadOverview): readonly string[] {
-    const { group, shards, holders } = spread;
+    const { group, holders } = spread;
     const before = this.#previous?.spreads.find((each) => each.group === group);
-    if (before === undefined) {
-      return [`${group}: ${shards.toLocaleString('en')} shards over ${holders.length} members, ${spreadText(spread)}`];
-    }
+    if (before === undefined) return [`${group}: ${sizeText(spread)}, ${spreadText(spread)}`];
     const ledIn = (those: SpreadOverview, session: number) =>
       those.holders.find((each) => each.session === session)?.led ?? 0;
     const moves = [...new Map([...before.holders, ...holders].map(({ session, member }) => [session, member]))]

@@ -1,21 +1,21 @@
-import { shortLine } from '../../base/printable.js';
-import { verdictMessages } from '../../base/verdict.js';
-import type { ElectionProblem } from '../../pool/client/election-problems.js';
-import type { PoolOverview } from '../../pool/client/pool-overview.js';
+import { shortLine } from '../../base/printable.ts';
+import { verdictMessages } from '../../base/verdict.ts';
+import type { ElectionProblem } from '../../pool/client/election-problems.ts';
+import type { PoolOverview } from '../../pool/client/pool-overview.ts';
 import {
   backendVerdict,
   electionVerdict,
   listedTroubles,
   poolVerdict,
   workProblemsOf,
-} from '../../pool/client/pool-verdict.js';
-import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.js';
-import { MAX_METADATA_LENGTH } from '../../pool/core/profile.js';
-import { fitLines, fitTable } from '../output/fit.js';
-import type { Terminal } from '../output/terminal.js';
-import { scheduleLines } from './schedule-text.js';
-import { brief, elapsed } from './time-text.js';
-import { warningLines } from './verdict-text.js';
+} from '../../pool/client/pool-verdict.ts';
+import { isShardOf, type SpreadOverview } from '../../pool/client/spread-overview.ts';
+import { MAX_METADATA_LENGTH } from '../../pool/core/profile.ts';
+import { fitLines, fitTable } from '../output/fit.ts';
+import type { Terminal } from '../output/terminal.ts';
+import { scheduleLines } from './schedule-text.ts';
+import { brief, elapsed } from './time-text.ts';
+import { warningLines } from './verdict-text.ts';
 
 const MAX_SHOWN_PROBLEMS = 20;
 
@@ -199,7 +199,7 @@ export function spreadLines(spread: SpreadOverview, terminal: Terminal): readonl
   ]);
   const more = holders.length - shown.length;
   return [
-    `${terminal.paint('bold', group)}: ${grouped(shards)} shards over ${grouped(holders.length)} members, ${state(spread, terminal)}`,
+    `${terminal.paint('bold', group)}: ${sizeText(spread)}, ${state(spread, terminal)}`,
     ...fitTable(rows, terminal.width),
     ...(more > 0 ? [`  and ${grouped(more)} more members`] : []),
   ];
@@ -208,6 +208,14 @@ export function spreadLines(spread: SpreadOverview, terminal: Terminal): readonl
 function state(spread: SpreadOverview, terminal: Terminal): string {
   const colour = spread.leaderless > 0 ? 'red' : spread.toMove > 0 ? 'yellow' : 'green';
   return terminal.paint(colour, spreadText(spread));
+}
+
+/** Says how many shards are spread over how many members. */
+export function sizeText(spread: SpreadOverview): string {
+  const active = activeCount(spread);
+  const draining = spread.holders.length - active;
+  const members = active === 1 ? 'one member' : `${grouped(active)} members`;
+  return `${grouped(spread.shards)} shards over ${members}${draining > 0 ? ` (and ${grouped(draining)} draining)` : ''}`;
 }
 
 /** Summarises how far the spread is from even. */

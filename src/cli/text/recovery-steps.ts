@@ -1,6 +1,6 @@
-import type { NodeId } from '../../base/names.js';
-import type { Recovery } from '../../replica/index.js';
-import { quoted } from '../../storage/files/denied-access.js';
+import type { NodeId } from '../../base/names.ts';
+import type { Recovery } from '../../replica/index.ts';
+import { quoted } from '../../storage/files/denied-access.ts';
 
 /**
  * The steps that follow `graft force-new-cluster` and `graft snapshot restore` (docs/operations/recovery.md). The other nodes

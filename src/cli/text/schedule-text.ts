@@ -1,8 +1,8 @@
-import type { PastRun, RunStatus, ScheduleCounts, ScheduleStatus } from '../../schedule/core/schedule.js';
-import { scheduleFinding } from '../../schedule/core/schedule-finding.js';
-import type { RunView, ScheduleView, StateView } from '../dashboard/page-protocol.js';
-import { type Terminal, table } from '../output/terminal.js';
-import { elapsed } from './time-text.js';
+import type { PastRun, RunStatus, ScheduleCounts, ScheduleStatus } from '../../schedule/core/schedule.ts';
+import { scheduleFinding } from '../../schedule/core/schedule-finding.ts';
+import type { RunView, ScheduleView, StateView } from '../dashboard/page-protocol.ts';
+import { type Terminal, table } from '../output/terminal.ts';
+import { elapsed } from './time-text.ts';
 
 const HEADINGS: readonly string[] = ['schedule', 'pattern', 'last run', 'next run', 'last success', 'state'];
 const RUN_HEADINGS: readonly string[] = [
@@ -26,6 +26,8 @@ const COLOURS = { good: 'green', warn: 'yellow', bad: 'red', unseen: 'dim' } as 
 /** Describes a schedule for the terminal and the dashboard. */
 export function scheduleViewOf(schedule: ScheduleStatus): ScheduleView {
   const { name, pattern, timezone, last, nextMs, lastSuccessMs, error = '', counts, runs = [] } = schedule;
+  // A retry keeps the error of its run, but replaces the instance.
+  const failed = runs.find((run) => run.error !== undefined);
   return {
     name,
     pattern: counts === undefined ? (pattern && `${pattern} (${timezone})`) || '-' : `a group of ${counts.schedules}`,
@@ -34,6 +36,7 @@ export function scheduleViewOf(schedule: ScheduleStatus): ScheduleView {
     nextRun: secondText(nextMs),
     lastSuccess: secondText(lastSuccessMs),
     error,
+    failedOn: (failed?.state === 'failed' && failed.instance) || 'the instance that ran it',
     runs: runs.map(runViewOf),
   };
 }

@@ -1,7 +1,7 @@
-import type { Severity } from '../../base/verdict.js';
-import type { StateView } from '../dashboard/page-protocol.js';
-import { EXIT } from '../exit.js';
-import type { Style, Terminal } from '../output/terminal.js';
+import type { Severity } from '../../base/verdict.ts';
+import type { StateView } from '../dashboard/page-protocol.ts';
+import { EXIT } from '../exit.ts';
+import type { Style, Terminal } from '../output/terminal.ts';
 
 interface Presentation {
   readonly exitCode: number;

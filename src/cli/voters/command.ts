@@ -1,16 +1,16 @@
-import type { GraftError } from '../../base/errors.js';
-import { PoolMetrics } from '../../metrics/index.js';
-import { DEFAULT_VOTER_OPTIONS } from '../../pool/core/options.js';
-import { Voter } from '../../pool/index.js';
-import { pause } from '../../runtime/timeouts.js';
-import type { Command } from '../command.js';
-import { EXIT, exitCodeOf } from '../exit.js';
-import type { Flags } from '../flags/flags.js';
-import { AWAITS_CLUSTER_TEXT, INITIAL_STATE_FLAG, readInitialStateFlag } from '../flags/initial-state-flag.js';
-import { createPoolDriver, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.js';
-import { type StatusReply, serveHealth } from '../http/status-server.js';
-import { terminalLogger } from '../output/terminal-logger.js';
-import { durationText } from '../text/time-text.js';
+import type { GraftError } from '../../base/errors.ts';
+import { PoolMetrics } from '../../metrics/index.ts';
+import { DEFAULT_VOTER_OPTIONS } from '../../pool/core/options.ts';
+import { Voter } from '../../pool/index.ts';
+import { pause } from '../../runtime/timeouts.ts';
+import type { Command } from '../command.ts';
+import { EXIT, exitCodeOf } from '../exit.ts';
+import type { Flags } from '../flags/flags.ts';
+import { AWAITS_CLUSTER_TEXT, INITIAL_STATE_FLAG, readInitialStateFlag } from '../flags/initial-state-flag.ts';
+import { createPoolDriver, POOL_TRANSPORT_FLAGS } from '../flags/pool-flags.ts';
+import { type StatusReply, serveHealth } from '../http/status-server.ts';
+import { terminalLogger } from '../output/terminal-logger.ts';
+import { durationText } from '../text/time-text.ts';
 
 /**
  * The polling interval during a first start. The first message waits this long, since the others may be starting too.

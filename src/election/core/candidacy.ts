@@ -1,7 +1,7 @@
-import type { Instant } from '../../base/instants.js';
-import type { PreVoteRequest, VoteRequest, VoteResponse } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { Electorate } from './electorate.js';
+import type { Instant } from '../../base/instants.ts';
+import type { PreVoteRequest, VoteRequest, VoteResponse } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { Electorate } from './electorate.ts';
 
 /** How many retry hints one round follows at most. */
 const MAX_HINTS = 16;

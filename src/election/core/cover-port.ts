@@ -1,6 +1,6 @@
-import type { Instant } from '../../base/instants.js';
-import type { Incarnation, Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
+import type { Instant } from '../../base/instants.ts';
+import type { Incarnation, Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
 
 // What the election of a group sees of its host's beats (docs/internals/groups.md, rules G5 to G7). The objects belong to
 // the host, which renews them without visiting the group. After any other change it gives the group a `covers` input.

@@ -1,16 +1,16 @@
-import type { Instant } from '../../base/instants.js';
-import { leaseLeftMs } from '../../base/lease.js';
-import type { Message, Term } from '../../base/messages.js';
-import { quorumSize } from '../../base/quorum.js';
-import type { CoverPort, GivenCover, ReceivedCover } from './cover-port.js';
-import { DUE } from './effects.js';
-import type { ElectionState } from './election-state.js';
-import type { FollowerProgress } from './follower-progress.js';
-import type { Input } from './inputs.js';
-import type { LeaderRole } from './leader-role.js';
-import type { LeaderState } from './leader-state.js';
-import type { Seats } from './seats.js';
-import { Sleep } from './sleep.js';
+import type { Instant } from '../../base/instants.ts';
+import { leaseLeftMs } from '../../base/lease.ts';
+import type { Message, Term } from '../../base/messages.ts';
+import { quorumSize } from '../../base/quorum.ts';
+import type { CoverPort, GivenCover, ReceivedCover } from './cover-port.ts';
+import { DUE } from './effects.ts';
+import type { ElectionState } from './election-state.ts';
+import type { FollowerProgress } from './follower-progress.ts';
+import type { Input } from './inputs.ts';
+import type { LeaderRole } from './leader-role.ts';
+import type { LeaderState } from './leader-state.ts';
+import type { Seats } from './seats.ts';
+import { Sleep } from './sleep.ts';
 
 /** A follower's cover, and what it would have said in a heartbeat response when it gave that. */
 export interface StandingAnswer {

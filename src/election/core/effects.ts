@@ -1,8 +1,8 @@
-import type { GraftErrorCode } from '../../base/errors.js';
-import type { Message, Term, WriteNumber } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { Remedy } from '../../base/remedies.js';
-import type { ChangeReason, State } from '../../base/states.js';
+import type { GraftErrorCode } from '../../base/errors.ts';
+import type { Message, Term, WriteNumber } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { Remedy } from '../../base/remedies.ts';
+import type { ChangeReason, State } from '../../base/states.ts';
 
 /** The node's visible state has changed. */
 export interface StateChangeEffect {

@@ -1,19 +1,19 @@
-import { type Instant, isPast } from '../../base/instants.js';
-import type { Incarnation, ProcessLocation, Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { Rng } from '../../base/random.js';
-import type { ChangeReason, Role } from '../../base/states.js';
-import type { Candidacy } from './candidacy.js';
-import { VoteTally } from './candidacy.js';
-import type { CoverPort } from './cover-port.js';
-import { DeadlineTable, DUE, Outbox } from './effects.js';
-import type { Electorate } from './electorate.js';
-import type { TransferRequest } from './leader-state.js';
-import { LeaderState } from './leader-state.js';
-import type { Settings } from './options.js';
-import type { Seats } from './seats.js';
-import { DuplicateId, SurplusVoters } from './voter-conflicts.js';
-import { type Recovered, VoterState } from './voter-state.js';
+import { type Instant, isPast } from '../../base/instants.ts';
+import type { Incarnation, ProcessLocation, Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { Rng } from '../../base/random.ts';
+import type { ChangeReason, Role } from '../../base/states.ts';
+import type { Candidacy } from './candidacy.ts';
+import { VoteTally } from './candidacy.ts';
+import type { CoverPort } from './cover-port.ts';
+import { DeadlineTable, DUE, Outbox } from './effects.ts';
+import type { Electorate } from './electorate.ts';
+import type { TransferRequest } from './leader-state.ts';
+import { LeaderState } from './leader-state.ts';
+import type { Settings } from './options.ts';
+import type { Seats } from './seats.ts';
+import { DuplicateId, SurplusVoters } from './voter-conflicts.ts';
+import { type Recovered, VoterState } from './voter-state.ts';
 
 export interface ElectorOptions {
   readonly settings: Settings;

@@ -1,5 +1,5 @@
-import type { Instant } from '../../base/instants.js';
-import { ENDLESS_LEASE, type LeaseEnd, leaseLeftMs } from '../../base/lease.js';
+import type { Instant } from '../../base/instants.ts';
+import { ENDLESS_LEASE, type LeaseEnd, leaseLeftMs } from '../../base/lease.ts';
 import type {
   HeartbeatResponse,
   Incarnation,
@@ -8,26 +8,26 @@ import type {
   Term,
   VoteRefusal,
   VoteRequest,
-} from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import { type State, shownAs } from '../../base/states.js';
-import { CandidateRole } from './candidate-role.js';
-import type { CoverPort } from './cover-port.js';
-import { CoverRole } from './cover-role.js';
-import type { Effect, Outcome } from './effects.js';
-import { DUE } from './effects.js';
-import { ElectionState, type ElectorOptions, STATE_FACTORIES, type StateFactories } from './election-state.js';
-import type { Electorate } from './electorate.js';
-import { FollowerRole } from './follower-role.js';
-import type { Input, InputContext } from './inputs.js';
-import { LeaderRole } from './leader-role.js';
-import type { LeaderState } from './leader-state.js';
-import type { Settings } from './options.js';
-import { isSeatTaken, type Seats } from './seats.js';
-import { SenderCheck } from './sender-check.js';
-import { VoterRole } from './voter-role.js';
+} from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import { type State, shownAs } from '../../base/states.ts';
+import { CandidateRole } from './candidate-role.ts';
+import type { CoverPort } from './cover-port.ts';
+import { CoverRole } from './cover-role.ts';
+import type { Effect, Outcome } from './effects.ts';
+import { DUE } from './effects.ts';
+import { ElectionState, type ElectorOptions, STATE_FACTORIES, type StateFactories } from './election-state.ts';
+import type { Electorate } from './electorate.ts';
+import { FollowerRole } from './follower-role.ts';
+import type { Input, InputContext } from './inputs.ts';
+import { LeaderRole } from './leader-role.ts';
+import type { LeaderState } from './leader-state.ts';
+import type { Settings } from './options.ts';
+import { isSeatTaken, type Seats } from './seats.ts';
+import { SenderCheck } from './sender-check.ts';
+import { VoterRole } from './voter-role.ts';
 
-export type { ElectorOptions } from './election-state.js';
+export type { ElectorOptions } from './election-state.ts';
 
 /** Creates the parts of an {@link Elector}. Mutation tests replace a part to remove a rule and observe the harm. */
 export interface ElectorParts extends StateFactories {

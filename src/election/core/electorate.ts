@@ -1,5 +1,5 @@
-import type { NodeId } from '../../base/names.js';
-import { quorumSize } from '../../base/quorum.js';
+import type { NodeId } from '../../base/names.ts';
+import { quorumSize } from '../../base/quorum.ts';
 
 /**
  * The voters of a cluster. Elections, pre-votes and leases ask it whether a set of voters is a quorum, and count nothing

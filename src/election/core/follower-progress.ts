@@ -1,6 +1,6 @@
-import type { HeartbeatResponse, Incarnation } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { StorageId } from './seats.js';
+import type { HeartbeatResponse, Incarnation } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { StorageId } from './seats.ts';
 
 /** How the leader treats a heartbeat response. */
 export type ResponseResult =

@@ -1,11 +1,11 @@
-import type { Instant } from '../../base/instants.js';
-import type { Heartbeat, TimeoutNow } from '../../base/messages.js';
-import { describe, type NodeId } from '../../base/names.js';
-import type { CandidateRole } from './candidate-role.js';
-import { DUE } from './effects.js';
-import type { ElectionState } from './election-state.js';
-import { grantDurationMs } from './grants.js';
-import type { InputContext } from './inputs.js';
+import type { Instant } from '../../base/instants.ts';
+import type { Heartbeat, TimeoutNow } from '../../base/messages.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import type { CandidateRole } from './candidate-role.ts';
+import { DUE } from './effects.ts';
+import type { ElectionState } from './election-state.ts';
+import { grantDurationMs } from './grants.ts';
+import type { InputContext } from './inputs.ts';
 
 /** A follower tracks the leader, responds to heartbeats, and takes over on request (rules 7 to 11). */
 export class FollowerRole {

@@ -1,6 +1,6 @@
 // How a leader adapts to voters whose timings differ from its own (docs/internals/election.md, rule 8, lease).
-import { leaseDurationMs } from '../../base/lease.js';
-import type { Timings } from '../../base/timings.js';
+import { leaseDurationMs } from '../../base/lease.ts';
+import type { Timings } from '../../base/timings.ts';
 
 /** Enough heartbeats in a shortened lease to survive the loss of three in a row. */
 const HEARTBEATS_PER_LEASE = 5;

@@ -1,7 +1,7 @@
-import type { Instant } from '../../base/instants.js';
-import type { Message, WriteNumber } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { Seats } from './seats.js';
+import type { Instant } from '../../base/instants.ts';
+import type { Message, WriteNumber } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { Seats } from './seats.ts';
 
 /** The time of an input, and the application's position at that time. */
 export interface InputContext extends Instant {

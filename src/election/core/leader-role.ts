@@ -1,10 +1,10 @@
-import { type Instant, slotStartMs } from '../../base/instants.js';
-import type { HeartbeatResponse } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { ChangeReason } from '../../base/states.js';
-import { DUE } from './effects.js';
-import { type ElectionState, UNKNOWN_LOCATION } from './election-state.js';
-import { TransferRequest } from './leader-state.js';
+import { type Instant, slotStartMs } from '../../base/instants.ts';
+import type { HeartbeatResponse } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { ChangeReason } from '../../base/states.ts';
+import { DUE } from './effects.ts';
+import { type ElectionState, UNKNOWN_LOCATION } from './election-state.ts';
+import { TransferRequest } from './leader-state.ts';
 
 /** A leader sends heartbeats, derives its lease from the responses, and transfers leadership (rules 8, 9 and 10). */
 export class LeaderRole {

@@ -1,14 +1,14 @@
-import { type Instant, isPast } from '../../base/instants.js';
-import { type LeaseEnd, leaseLeftMs, SentRounds } from '../../base/lease.js';
-import type { HeartbeatResponse, Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { Candidacy } from './candidacy.js';
-import type { Electorate } from './electorate.js';
-import { FollowerProgress, type ResponseResult } from './follower-progress.js';
-import { heartbeatIntervalFor, leaseFromGrantMs } from './grants.js';
-import type { Settings } from './options.js';
-import type { RosterMember } from './seats.js';
-import type { Sleep } from './sleep.js';
+import { type Instant, isPast } from '../../base/instants.ts';
+import { type LeaseEnd, leaseLeftMs, SentRounds } from '../../base/lease.ts';
+import type { HeartbeatResponse, Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { Candidacy } from './candidacy.ts';
+import type { Electorate } from './electorate.ts';
+import { FollowerProgress, type ResponseResult } from './follower-progress.ts';
+import { heartbeatIntervalFor, leaseFromGrantMs } from './grants.ts';
+import type { Settings } from './options.ts';
+import type { RosterMember } from './seats.ts';
+import type { Sleep } from './sleep.ts';
 
 /** A lease of `leaseMs`, counted from the sending of the heartbeat `round`. */
 interface Renewal {

@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
-import { leaseDurationMs } from '../../base/lease.js';
-import type { Term } from '../../base/messages.js';
-import { type ClusterName, describe, type NodeId, parseClusterName, parseVoters } from '../../base/names.js';
+import { GraftError } from '../../base/errors.ts';
+import { leaseDurationMs } from '../../base/lease.ts';
+import type { Term } from '../../base/messages.ts';
+import { type ClusterName, describe, type NodeId, parseClusterName, parseVoters } from '../../base/names.ts';
 import {
   checkOptions,
   checkValue,
@@ -10,9 +10,9 @@ import {
   type OptionGroup,
   type OptionNames,
   oneOf,
-} from '../../base/options.js';
-import { parseTimings, type Timings, type TimingsName } from '../../base/timings.js';
-import { Electorate } from './electorate.js';
+} from '../../base/options.ts';
+import { parseTimings, type Timings, type TimingsName } from '../../base/timings.ts';
+import { Electorate } from './electorate.ts';
 
 /** The nodes that take part in an election (rule 3, cluster). */
 export type Cluster =

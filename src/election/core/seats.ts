@@ -1,6 +1,6 @@
-import type { NodeId } from '../../base/names.js';
-import type { ReplicaRole } from '../../base/states.js';
-import type { Electorate } from './electorate.js';
+import type { NodeId } from '../../base/names.ts';
+import type { ReplicaRole } from '../../base/states.ts';
+import type { Electorate } from './electorate.ts';
 
 /** A random number that identifies a directory. A new directory gets a new one. */
 export type StorageId = number;

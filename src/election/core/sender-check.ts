@@ -1,4 +1,4 @@
-import type { Instant } from '../../base/instants.js';
+import type { Instant } from '../../base/instants.ts';
 import type {
   Heartbeat,
   HeartbeatResponse,
@@ -8,10 +8,10 @@ import type {
   ProcessLocation,
   VoteRequest,
   VoteResponse,
-} from '../../base/messages.js';
-import { describe, type NodeId } from '../../base/names.js';
-import type { ElectionState } from './election-state.js';
-import { isSeatTaken } from './seats.js';
+} from '../../base/messages.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import type { ElectionState } from './election-state.ts';
+import { isSeatTaken } from './seats.ts';
 
 /**
  * Accepts only messages from this cluster's voters, each with a unique id (rules 2, 3, 4 and 15). Anything else is

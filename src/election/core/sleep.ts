@@ -1,7 +1,7 @@
-import type { Instant } from '../../base/instants.js';
-import type { LeaseEnd } from '../../base/lease.js';
-import type { NodeId } from '../../base/names.js';
-import type { BeatSupport, ReceivedCover } from './cover-port.js';
+import type { Instant } from '../../base/instants.ts';
+import type { LeaseEnd } from '../../base/lease.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { BeatSupport, ReceivedCover } from './cover-port.ts';
 
 const NEVER: Instant = Object.freeze({ nowMs: Number.NEGATIVE_INFINITY, wallMs: Number.NEGATIVE_INFINITY });
 const NO_SUPPORT: BeatSupport = Object.freeze({ sent: NEVER, leaseMs: 0, isOver: true });

@@ -1,9 +1,9 @@
-import { type Instant, isPast } from '../../base/instants.js';
-import type { Incarnation, ProcessLocation, Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { Outbox } from './effects.js';
-import { type DeadlineTable, DUE } from './effects.js';
-import type { Settings } from './options.js';
+import { type Instant, isPast } from '../../base/instants.ts';
+import type { Incarnation, ProcessLocation, Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { Outbox } from './effects.ts';
+import { type DeadlineTable, DUE } from './effects.ts';
+import type { Settings } from './options.ts';
 
 /**
  * Detects another live process with this node's id (rule 4, identity). Processes that share an id all receive what is

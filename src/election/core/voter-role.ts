@@ -1,9 +1,9 @@
-import type { Instant } from '../../base/instants.js';
-import type { PreVoteRequest, Term, VoteRefusal, VoteRequest, VoteResponse } from '../../base/messages.js';
-import { DUE } from './effects.js';
-import type { ElectionState } from './election-state.js';
-import { grantDurationMs } from './grants.js';
-import type { LeaderRole } from './leader-role.js';
+import type { Instant } from '../../base/instants.ts';
+import type { PreVoteRequest, Term, VoteRefusal, VoteRequest, VoteResponse } from '../../base/messages.ts';
+import { DUE } from './effects.ts';
+import type { ElectionState } from './election-state.ts';
+import { grantDurationMs } from './grants.ts';
+import type { LeaderRole } from './leader-role.ts';
 
 /** The decision on a vote or pre-vote request. */
 type Verdict = Pick<VoteResponse, 'granted'> & Partial<Pick<VoteResponse, 'retryAfterMs' | 'standsBy'>>;

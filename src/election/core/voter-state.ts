@@ -1,10 +1,10 @@
-import { isPast } from '../../base/instants.js';
-import type { Incarnation, PreVoteRequest, Term, VoteRequest, WriteNumber } from '../../base/messages.js';
-import type { Timings } from '../../base/timings.js';
-import type { GivenCover } from './cover-port.js';
-import type { Persist } from './effects.js';
-import { grantDurationMs } from './grants.js';
-import type { Settings } from './options.js';
+import { isPast } from '../../base/instants.ts';
+import type { Incarnation, PreVoteRequest, Term, VoteRequest, WriteNumber } from '../../base/messages.ts';
+import type { Timings } from '../../base/timings.ts';
+import type { GivenCover } from './cover-port.ts';
+import type { Persist } from './effects.ts';
+import { grantDurationMs } from './grants.ts';
+import type { Settings } from './options.ts';
 
 /** The hard state read from the vote file. */
 export interface Recovered {

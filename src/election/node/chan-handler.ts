@@ -1,13 +1,13 @@
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import type { StateChange } from '../../base/node-events.js';
-import { checkValue, integerIn } from '../../base/options.js';
-import { AsyncQueue } from '../../runtime/async-queue.js';
-import { checkWaiting, onAbort, type Waiting } from '../../runtime/timeouts.js';
-import { warn } from '../../runtime/warnings.js';
-import type { Handler } from './handler.js';
-import { checkHooks, REPORT_HOOKS, VOTE_HOOKS } from './handler.js';
-import { isObjectLiteral, misspells, NODE_STARTED } from './hook-names.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
+import type { StateChange } from '../../base/node-events.ts';
+import { checkValue, integerIn } from '../../base/options.ts';
+import { AsyncQueue } from '../../runtime/async-queue.ts';
+import { checkWaiting, onAbort, type Waiting } from '../../runtime/timeouts.ts';
+import { warn } from '../../runtime/warnings.ts';
+import type { Handler } from './handler.ts';
+import { checkHooks, REPORT_HOOKS, VOTE_HOOKS } from './handler.ts';
+import { isObjectLiteral, misspells, NODE_STARTED } from './hook-names.ts';
 
 /** A change of state as a reader of {@link ChanHandler.stateChanges} receives it. */
 export interface ObservedChange extends StateChange {

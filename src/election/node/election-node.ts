@@ -1,38 +1,38 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { constants } from 'node:os';
-import { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import { type NodeId, parseNodeId } from '../../base/names.js';
-import type { NodeEvents } from '../../base/node-events.js';
-import type { OptionNames } from '../../base/options.js';
-import type { State } from '../../base/states.js';
-import type { Listener } from '../../runtime/events.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Term } from '../../base/messages.ts';
+import { type NodeId, parseNodeId } from '../../base/names.ts';
+import type { NodeEvents } from '../../base/node-events.ts';
+import type { OptionNames } from '../../base/options.ts';
+import type { State } from '../../base/states.ts';
+import type { Listener } from '../../runtime/events.ts';
 import {
   checkWaiting,
   untilAborted,
   WAITING_GROUPS,
   type Waiting,
   type WaitingGroups,
-} from '../../runtime/timeouts.js';
-import { warn } from '../../runtime/warnings.js';
-import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.js';
-import type { Work } from '../../runtime/work/leader-task.js';
-import type { LeaderTasks } from '../../runtime/work/leader-tasks.js';
-import type { CronLike } from '../../schedule/cron.js';
-import type { ScheduledJob, ScheduleOptions } from '../../schedule/options.js';
+} from '../../runtime/timeouts.ts';
+import { warn } from '../../runtime/warnings.ts';
+import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.ts';
+import type { Work } from '../../runtime/work/leader-task.ts';
+import type { LeaderTasks } from '../../runtime/work/leader-tasks.ts';
+import type { CronLike } from '../../schedule/cron.ts';
+import type { ScheduledJob, ScheduleOptions } from '../../schedule/options.ts';
 import {
   type ScheduleAccess,
   type ScheduleControls,
   scheduleControls,
   type TriggerOptions,
   triggerRun,
-} from '../../schedule/schedule-controls.js';
-import { type RequestOptions, Schedules } from '../../schedule/schedules.js';
-import type { Settings } from '../core/options.js';
-import type { NodeReporter } from './node-reporter.js';
-import { nodeScheduleAccess } from './node-schedules.js';
-import type { NodeStatus } from './status.js';
+} from '../../schedule/schedule-controls.ts';
+import { type RequestOptions, Schedules } from '../../schedule/schedules.ts';
+import type { Settings } from '../core/options.ts';
+import type { NodeReporter } from './node-reporter.ts';
+import { nodeScheduleAccess } from './node-schedules.ts';
+import type { NodeStatus } from './status.ts';
 
 /** Options of `transfer()`. */
 export interface TransferOptions extends Waiting {

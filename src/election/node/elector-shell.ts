@@ -1,16 +1,16 @@
-import { causeText, GraftError } from '../../base/errors.js';
-import type { Message } from '../../base/messages.js';
-import { describe } from '../../base/names.js';
-import { drawIncarnation, ownLocation } from '../../runtime/process-identity.js';
-import type { StepResult } from '../../runtime/step-loop.js';
-import type { Effect } from '../core/effects.js';
-import { Elector } from '../core/elector.js';
-import type { Input, InputContext } from '../core/inputs.js';
-import { settle } from '../core/options.js';
-import type { DurableState } from '../storage/term-log.js';
-import { LogWriter, type WriteEnd } from './log-writer.js';
-import { firstTermOf, type NodeOptions, type NodeSettings, ownId, parseNodeOptions } from './options.js';
-import { closeSafely, type ElectionInput, Shell, type StatusPublisher } from './shell.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import type { Message } from '../../base/messages.ts';
+import { describe } from '../../base/names.ts';
+import { drawIncarnation, ownLocation } from '../../runtime/process-identity.ts';
+import type { StepResult } from '../../runtime/step-loop.ts';
+import type { Effect } from '../core/effects.ts';
+import { Elector } from '../core/elector.ts';
+import type { Input, InputContext } from '../core/inputs.ts';
+import { settle } from '../core/options.ts';
+import type { DurableState } from '../storage/term-log.ts';
+import { LogWriter, type WriteEnd } from './log-writer.ts';
+import { firstTermOf, type NodeOptions, type NodeSettings, ownId, parseNodeOptions } from './options.ts';
+import { closeSafely, type ElectionInput, Shell, type StatusPublisher } from './shell.ts';
 
 /** The shell of a `Node`: runs an {@link Elector}, keeps term and vote in a `TermLog`, and asks the user's hooks. */
 export class ElectorShell extends Shell<Effect, WriteEnd> {

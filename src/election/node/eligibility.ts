@@ -1,10 +1,10 @@
-import type { NodeId } from '../../base/names.js';
-import type { WorkState } from '../../base/states.js';
-import type { Timer } from '../../runtime/clock.js';
-import type { LoopHandle } from '../../runtime/step-loop.js';
-import type { WorkStatus } from '../../runtime/work/leader-tasks.js';
-import type { Elector } from '../core/elector.js';
-import type { LeadershipTransfer } from './leadership-transfer.js';
+import type { NodeId } from '../../base/names.ts';
+import type { WorkState } from '../../base/states.ts';
+import type { Timer } from '../../runtime/clock.ts';
+import type { LoopHandle } from '../../runtime/step-loop.ts';
+import type { WorkStatus } from '../../runtime/work/leader-tasks.ts';
+import type { Elector } from '../core/elector.ts';
+import type { LeadershipTransfer } from './leadership-transfer.ts';
 
 export interface EligibilityOptions {
   readonly elector: Elector;

@@ -1,6 +1,6 @@
-import type { GraftError } from '../../base/errors.js';
-import { diagnose, type Remedy } from '../../base/remedies.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
+import type { GraftError } from '../../base/errors.ts';
+import { diagnose, type Remedy } from '../../base/remedies.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
 
 export interface EventLoopDelayOptions {
   /**

@@ -1,11 +1,11 @@
 import { types } from 'node:util';
-import { fullCauseText, GraftError } from '../../base/errors.js';
-import type { Message } from '../../base/messages.js';
-import type { StateChange } from '../../base/node-events.js';
-import { invalidOption } from '../../base/options.js';
-import { catchRejection, type Reporter } from '../../runtime/reporter.js';
-import { warn } from '../../runtime/warnings.js';
-import { checkSpelling, isObjectLiteral, NODE_STARTED, notAHook } from './hook-names.js';
+import { fullCauseText, GraftError } from '../../base/errors.ts';
+import type { Message } from '../../base/messages.ts';
+import type { StateChange } from '../../base/node-events.ts';
+import { invalidOption } from '../../base/options.ts';
+import { catchRejection, type Reporter } from '../../runtime/reporter.ts';
+import { warn } from '../../runtime/warnings.ts';
+import { checkSpelling, isObjectLiteral, NODE_STARTED, notAHook } from './hook-names.ts';
 
 /**
  * The application's hooks, all optional. They are called on the event loop, one at a time, and are never awaited. An

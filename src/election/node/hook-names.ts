@@ -1,4 +1,4 @@
-import { GraftError } from '../../base/errors.js';
+import { GraftError } from '../../base/errors.ts';
 
 // Hooks are optional, so a misspelled one would silently never be called: with `grantVotes`, a stale node is elected.
 // But a handler may be a service with methods of its own, so only names that are very close to a hook are refused.

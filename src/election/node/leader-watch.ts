@@ -1,13 +1,13 @@
-import type { GraftError } from '../../base/errors.js';
-import type { Instant } from '../../base/instants.js';
-import { type Message, senderOf } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import { diagnose, type Remedy } from '../../base/remedies.js';
-import type { Clock, Timers } from '../../runtime/clock.js';
-import type { Elector } from '../core/elector.js';
-import type { Settings } from '../core/options.js';
-import type { Eligibility } from './eligibility.js';
-import { SLOW_WRITE_ADVICE } from './log-writer.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { Instant } from '../../base/instants.ts';
+import { type Message, senderOf } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import { diagnose, type Remedy } from '../../base/remedies.ts';
+import type { Clock, Timers } from '../../runtime/clock.ts';
+import type { Elector } from '../core/elector.ts';
+import type { Settings } from '../core/options.ts';
+import type { Eligibility } from './eligibility.ts';
+import { SLOW_WRITE_ADVICE } from './log-writer.ts';
 
 /** What a node knows about the lack of a leader. */
 export interface LeaderNotice {

@@ -1,12 +1,12 @@
-import { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import { describe, type NodeId } from '../../base/names.js';
-import type { NodeEvents } from '../../base/node-events.js';
-import { type Clock, instantOf } from '../../runtime/clock.js';
-import type { GuardedEvents, Listener } from '../../runtime/events.js';
-import type { LoopHandle } from '../../runtime/step-loop.js';
-import type { LeaderTasks } from '../../runtime/work/leader-tasks.js';
-import type { Elector } from '../core/elector.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Term } from '../../base/messages.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import type { NodeEvents } from '../../base/node-events.ts';
+import { type Clock, instantOf } from '../../runtime/clock.ts';
+import type { GuardedEvents, Listener } from '../../runtime/events.ts';
+import type { LoopHandle } from '../../runtime/step-loop.ts';
+import type { LeaderTasks } from '../../runtime/work/leader-tasks.ts';
+import type { Elector } from '../core/elector.ts';
 
 export interface LeadershipTransferDeps {
   readonly elector: Elector;

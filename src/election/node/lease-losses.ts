@@ -1,9 +1,9 @@
-import { senderOf } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import { quorumSize } from '../../base/quorum.js';
-import type { Elector } from '../core/elector.js';
-import type { Input } from '../core/inputs.js';
-import { type MeasuredWithLosses, OUTAGE_MS, SlidingHistogram } from '../core/tuning/measured.js';
+import { senderOf } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import { quorumSize } from '../../base/quorum.ts';
+import type { Elector } from '../core/elector.ts';
+import type { Input } from '../core/inputs.ts';
+import { type MeasuredWithLosses, OUTAGE_MS, SlidingHistogram } from '../core/tuning/measured.ts';
 
 export type LeaseSource = Pick<Elector, 'lease' | 'leader' | 'electorate' | 'settings'>;
 

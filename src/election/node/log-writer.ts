@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
-import type { Message, WriteNumber } from '../../base/messages.js';
-import type { Timer, Timers } from '../../runtime/clock.js';
-import { type Persist, type Sending, supersedes } from '../core/effects.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Message, WriteNumber } from '../../base/messages.ts';
+import type { Timer, Timers } from '../../runtime/clock.ts';
+import { type Persist, type Sending, supersedes } from '../core/effects.ts';
 
 /** The end of a write, as an input for the elector. */
 export type WriteEnd = { readonly kind: 'persisted'; readonly write: WriteNumber } | { readonly kind: 'persistFailed' };

@@ -1,7 +1,7 @@
-import type { Elector } from '../core/elector.js';
-import type { Input } from '../core/inputs.js';
-import { type Measured, SlidingHistogram } from '../core/tuning/measured.js';
-import { LeaseLosses, type LeaseSource } from './lease-losses.js';
+import type { Elector } from '../core/elector.ts';
+import type { Input } from '../core/inputs.ts';
+import { type Measured, SlidingHistogram } from '../core/tuning/measured.ts';
+import { LeaseLosses, type LeaseSource } from './lease-losses.ts';
 
 const WINDOW_MS = 3_600_000;
 

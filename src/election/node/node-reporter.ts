@@ -1,16 +1,16 @@
-import type { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import type { NodeEvents, StateChange } from '../../base/node-events.js';
-import type { OptionNames } from '../../base/options.js';
-import type { State } from '../../base/states.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { LogLevel, WriteLine } from '../../runtime/logger.js';
-import { Reporter } from '../../runtime/reporter.js';
-import type { Handler } from './handler.js';
-import { UserHooks } from './handler.js';
-import type { LeaderNotice } from './leader-watch.js';
-import type { Origin } from './tracer.js';
-import { CHANNELS } from './tracer.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { Term } from '../../base/messages.ts';
+import type { NodeEvents, StateChange } from '../../base/node-events.ts';
+import type { OptionNames } from '../../base/options.ts';
+import type { State } from '../../base/states.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { LogLevel, WriteLine } from '../../runtime/logger.ts';
+import { Reporter } from '../../runtime/reporter.ts';
+import type { Handler } from './handler.ts';
+import { UserHooks } from './handler.ts';
+import type { LeaderNotice } from './leader-watch.ts';
+import type { Origin } from './tracer.ts';
+import { CHANNELS } from './tracer.ts';
 
 const NODE_EVENTS: OptionNames<NodeEvents> = {
   stateChange: true,

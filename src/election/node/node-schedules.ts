@@ -1,10 +1,10 @@
-import { GraftError } from '../../base/errors.js';
-import type { Clock } from '../../runtime/clock.js';
-import { byScheduleName } from '../../schedule/core/schedule-status.js';
-import { serveFromStore, storeNeeded } from '../../schedule/direct-access.js';
-import { stillScheduled, unknownSchedule } from '../../schedule/remote-trigger.js';
-import type { ScheduleAccess } from '../../schedule/schedule-controls.js';
-import type { Schedules } from '../../schedule/schedules.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { byScheduleName } from '../../schedule/core/schedule-status.ts';
+import { serveFromStore, storeNeeded } from '../../schedule/direct-access.ts';
+import { stillScheduled, unknownSchedule } from '../../schedule/remote-trigger.ts';
+import type { ScheduleAccess } from '../../schedule/schedule-controls.ts';
+import type { Schedules } from '../../schedule/schedules.ts';
 
 /** The node that has the schedules. */
 interface ScheduledNode {

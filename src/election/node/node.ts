@@ -1,7 +1,7 @@
-import { notConstructible } from '../../base/options.js';
-import { type ElectionNode, NodeApi, type NodeBackend } from './election-node.js';
-import { ElectorShell } from './elector-shell.js';
-import type { NodeOptions } from './options.js';
+import { notConstructible } from '../../base/options.ts';
+import { type ElectionNode, NodeApi, type NodeBackend } from './election-node.ts';
+import { ElectorShell } from './elector-shell.ts';
+import type { NodeOptions } from './options.ts';
 
 /**
  * One node of a cluster that elects a leader. It runs on this thread's event loop. See {@link ElectionNode} for its

@@ -1,6 +1,6 @@
-import { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import { describe, type NodeId, parseNodeId } from '../../base/names.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Term } from '../../base/messages.ts';
+import { describe, type NodeId, parseNodeId } from '../../base/names.ts';
 import {
   checkOptions,
   checkValue,
@@ -11,21 +11,21 @@ import {
   orNull,
   required,
   withMethods,
-} from '../../base/options.js';
-import type { Rng } from '../../base/random.js';
-import { parseTimings, TIMINGS_GROUP } from '../../base/timings.js';
-import type { Clock } from '../../runtime/clock.js';
-import { calendarMs } from '../../runtime/clock.js';
-import { type LoggerLike, lineWriter, type NestLogger, type WriteLine } from '../../runtime/logger.js';
-import { CLOCK, RNG, Runtime } from '../../runtime/runtime.js';
-import { ABORT_SIGNAL } from '../../runtime/timeouts.js';
-import { CLUSTER_GROUP, ELECTION_OPTIONS, type ElectionOptions, parseCluster, settle } from '../core/options.js';
-import type { RpcDriver } from '../rpc-driver.js';
-import { FileLog } from '../storage/file-log.js';
-import type { DurableState, TermLog } from '../storage/term-log.js';
-import { MemoryLog } from '../storage/term-log.js';
-import type { Handler } from './handler.js';
-import { checkHandler } from './handler.js';
+} from '../../base/options.ts';
+import type { Rng } from '../../base/random.ts';
+import { parseTimings, TIMINGS_GROUP } from '../../base/timings.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { calendarMs } from '../../runtime/clock.ts';
+import { type LoggerLike, lineWriter, type NestLogger, type WriteLine } from '../../runtime/logger.ts';
+import { CLOCK, RNG, Runtime } from '../../runtime/runtime.ts';
+import { ABORT_SIGNAL } from '../../runtime/timeouts.ts';
+import { CLUSTER_GROUP, ELECTION_OPTIONS, type ElectionOptions, parseCluster, settle } from '../core/options.ts';
+import type { RpcDriver } from '../rpc-driver.ts';
+import { FileLog } from '../storage/file-log.ts';
+import type { DurableState, TermLog } from '../storage/term-log.ts';
+import { MemoryLog } from '../storage/term-log.ts';
+import type { Handler } from './handler.ts';
+import { checkHandler } from './handler.ts';
 
 /** Options of `Node.start`. */
 export interface NodeOptions extends ElectionOptions {

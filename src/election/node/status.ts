@@ -1,15 +1,15 @@
-import type { GraftErrorCode } from '../../base/errors.js';
-import type { Instant } from '../../base/instants.js';
-import { leaseLeftMs } from '../../base/lease.js';
-import type { Incarnation, ProcessLocation, Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { GroupsStatus, ReplicaStatus, State, WorkState } from '../../base/states.js';
-import type { Timings } from '../../base/timings.js';
-import type { ScheduleStatus } from '../../schedule/core/schedule.js';
-import { VERSION } from '../../version.js';
-import type { Elector } from '../core/elector.js';
-import { judgeTimings, type TimingsAdvice } from '../core/tuning/advise-timings.js';
-import type { Measured } from '../core/tuning/measured.js';
+import type { GraftErrorCode } from '../../base/errors.ts';
+import type { Instant } from '../../base/instants.ts';
+import { leaseLeftMs } from '../../base/lease.ts';
+import type { Incarnation, ProcessLocation, Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { GroupsStatus, ReplicaStatus, State, WorkState } from '../../base/states.ts';
+import type { Timings } from '../../base/timings.ts';
+import type { ScheduleStatus } from '../../schedule/core/schedule.ts';
+import { VERSION } from '../../version.ts';
+import type { Elector } from '../core/elector.ts';
+import { judgeTimings, type TimingsAdvice } from '../core/tuning/advise-timings.ts';
+import type { Measured } from '../core/tuning/measured.ts';
 
 /** A snapshot of everything that a node knows. */
 export interface NodeStatus {

@@ -1,12 +1,12 @@
-import { GraftError } from '../../base/errors.js';
-import type { Timings } from '../../base/timings.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Timings } from '../../base/timings.ts';
 import {
   adviseTimings,
   type TimingsAdvice,
   type TimingsVerdict,
   timingsSetting,
-} from '../core/tuning/advise-timings.js';
-import type { Measurements } from './measurements.js';
+} from '../core/tuning/advise-timings.ts';
+import type { Measurements } from './measurements.ts';
 
 /** A verdict is reported only if two consecutive checks agree. */
 const CHECK_INTERVAL_MS = 60_000;

@@ -1,5 +1,5 @@
 import { type Channel, channel } from 'node:diagnostics_channel';
-import type { GraftErrorCode } from '../../base/errors.js';
+import type { GraftErrorCode } from '../../base/errors.ts';
 import type {
   HeartbeatResponse,
   Incarnation,
@@ -8,12 +8,12 @@ import type {
   Term,
   VoteRefusal,
   VoteRequest,
-} from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { StateChange } from '../../base/node-events.js';
-import type { Sending } from '../core/effects.js';
-import type { Elector } from '../core/elector.js';
-import type { Input } from '../core/inputs.js';
+} from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { StateChange } from '../../base/node-events.ts';
+import type { Sending } from '../core/effects.ts';
+import type { Elector } from '../core/elector.ts';
+import type { Input } from '../core/inputs.ts';
 
 /** The node that an event is about. */
 export interface Origin {

@@ -1,15 +1,15 @@
 import { lstat, readlink, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import { openFailure } from '../../storage/files/denied-access.js';
-import { type Overwrite, OverwrittenFile, replaceFile } from '../../storage/files/durable-writes.js';
-import type { BasicFileHandle, LogFileSystem } from '../../storage/files/file-system.js';
-import { errnoOf, logFailure } from '../../storage/files/file-system.js';
-import { nodeFileSystem } from '../../storage/files/node-file-system.js';
-import { FileLock } from '../../storage/lock/lock.js';
-import { blockByBlock, decodeImage, encodeImage, encodeOverwrite, type LogImage, NO_IMAGE } from './format.js';
-import type { DurableState, TermLog } from './term-log.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
+import { openFailure } from '../../storage/files/denied-access.ts';
+import { type Overwrite, OverwrittenFile, replaceFile } from '../../storage/files/durable-writes.ts';
+import type { BasicFileHandle, LogFileSystem } from '../../storage/files/file-system.ts';
+import { errnoOf, logFailure } from '../../storage/files/file-system.ts';
+import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
+import { FileLock } from '../../storage/lock/lock.ts';
+import { blockByBlock, decodeImage, encodeImage, encodeOverwrite, type LogImage, NO_IMAGE } from './format.ts';
+import type { DurableState, TermLog } from './term-log.ts';
 
 interface OpenLog {
   /** The path, with its symbolic links resolved once. */

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
-import { GraftError } from '../../base/errors.js';
-import { isRecord } from '../../base/json.js';
-import { describe, isNodeId, type NodeId } from '../../base/names.js';
-import type { Overwrite } from '../../storage/files/durable-writes.js';
-import { type DurableState, NEW_STATE } from './term-log.js';
+import { GraftError } from '../../base/errors.ts';
+import { isRecord } from '../../base/json.ts';
+import { describe, isNodeId, type NodeId } from '../../base/names.ts';
+import type { Overwrite } from '../../storage/files/durable-writes.ts';
+import { type DurableState, NEW_STATE } from './term-log.ts';
 
 /**
  * A vote file is one JSON object in three blocks. Go graft finds its own two fields in it and skips the others.

@@ -1,6 +1,6 @@
-import { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
 
 /** The state that must survive a crash (rule 1). */
 export interface DurableState {

@@ -1,5 +1,5 @@
 // Encodes and decodes election messages, for drivers (docs/internals/election.md, section 4).
-import { GraftError } from '../../base/errors.js';
+import { GraftError } from '../../base/errors.ts';
 import type {
   FromCluster,
   Message,
@@ -8,10 +8,10 @@ import type {
   PreVoteRequest,
   VoteRequest,
   VoteResponse,
-} from '../../base/messages.js';
-import { checkPayloadLength, readId, readInteger, readTerm, refuse } from '../../wire/fields.js';
-import { WireReader, WireWriter } from '../../wire/protobuf.js';
-import * as wire from './graft.pb.js';
+} from '../../base/messages.ts';
+import { checkPayloadLength, readId, readInteger, readTerm, refuse } from '../../wire/fields.ts';
+import { WireReader, WireWriter } from '../../wire/protobuf.ts';
+import * as wire from './graft.pb.ts';
 
 /** The maximum payload size in bytes. Larger payloads are malformed, so that a peer cannot exhaust memory. */
 export const MAX_PAYLOAD_BYTES = 65_536;

@@ -1,6 +1,6 @@
 // Generated from proto/graft.proto by `npm run generate`. Do not edit.
-import { readId, readInteger, readPositive, readPriority } from '../../wire/fields.js';
-import type { WireInteger, WireReader, WireWriter } from '../../wire/protobuf.js';
+import { readId, readInteger, readPositive, readPriority } from '../../wire/fields.ts';
+import type { WireInteger, WireReader, WireWriter } from '../../wire/protobuf.ts';
 
 export interface VoteRequest {
   term: number; candidate: string; position?: Uint8Array | undefined; preVote?: boolean | undefined;

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import type { SnapshotStream } from '../../base/backups.js';
-import { causeText, GraftError } from '../../base/errors.js';
+import type { SnapshotStream } from '../../base/backups.ts';
+import { causeText, GraftError } from '../../base/errors.ts';
 import {
   arrayOf,
   INVALID,
@@ -13,15 +13,15 @@ import {
   objectWith,
   optional,
   parseJsonObject,
-} from '../../base/json.js';
-import { describe, isNodeId, type NodeId } from '../../base/names.js';
-import { invalidOption } from '../../base/options.js';
-import { type BackupSummary, inspectBackup } from '../../replica/backup/backup-reader.js';
-import { hashOf } from '../../replica/backup/recovering-log.js';
-import { MAX_MEMBERS } from '../../replica/core/membership/roster.js';
-import { errnoOf, logFailure, unlessMissing } from '../../storage/files/file-system.js';
-import { makeDirectory, syncDirectory } from '../../storage/files/node-file-system.js';
-import { isGroupName } from '../options.js';
+} from '../../base/json.ts';
+import { describe, isNodeId, type NodeId } from '../../base/names.ts';
+import { invalidOption } from '../../base/options.ts';
+import { type BackupSummary, inspectBackup } from '../../replica/backup/backup-reader.ts';
+import { hashOf } from '../../replica/backup/recovering-log.ts';
+import { MAX_MEMBERS } from '../../replica/core/membership/roster.ts';
+import { errnoOf, logFailure, unlessMissing } from '../../storage/files/file-system.ts';
+import { makeDirectory, syncDirectory } from '../../storage/files/node-file-system.ts';
+import { isGroupName } from '../options.ts';
 
 /** A group in a backup of all groups. */
 export interface SavedGroup {

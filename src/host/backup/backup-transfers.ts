@@ -1,16 +1,16 @@
-import type { SnapshotStream } from '../../base/backups.js';
-import { causeText, GraftError, type GraftErrorCode } from '../../base/errors.js';
-import { INVALID, isCount, type JsonObject, matching, memberOf, objectWith, parseJsonObject } from '../../base/json.js';
-import { describe, type NodeId } from '../../base/names.js';
-import type { SnapshotOptions } from '../../replica/backup/backups.js';
-import { drawStorageId } from '../../replica/log/replica-log.js';
-import { onAbort } from '../../runtime/timeouts.js';
-import { type AdminMessage, decodeAdminResponse } from '../../transport/control/admin.js';
-import { ReplyStream } from '../../transport/control/reply-stream.js';
-import type { GroupId } from '../core/catalogue-records.js';
-import { assertOpen, type HostParts } from '../host-parts.js';
-import type { HostRequests } from '../links/host-requests.js';
-import { parseGroupName } from '../options.js';
+import type { SnapshotStream } from '../../base/backups.ts';
+import { causeText, GraftError, type GraftErrorCode } from '../../base/errors.ts';
+import { INVALID, isCount, type JsonObject, matching, memberOf, objectWith, parseJsonObject } from '../../base/json.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import type { SnapshotOptions } from '../../replica/backup/backups.ts';
+import { drawStorageId } from '../../replica/log/replica-log.ts';
+import { onAbort } from '../../runtime/timeouts.ts';
+import { type AdminMessage, decodeAdminResponse } from '../../transport/control/admin.ts';
+import { ReplyStream } from '../../transport/control/reply-stream.ts';
+import type { GroupId } from '../core/catalogue-records.ts';
+import { assertOpen, type HostParts } from '../host-parts.ts';
+import type { HostRequests } from '../links/host-requests.ts';
+import { parseGroupName } from '../options.ts';
 
 export interface GroupSnapshot {
   readonly stream: SnapshotStream;

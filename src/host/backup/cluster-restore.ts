@@ -1,26 +1,26 @@
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import type { BackupSummary } from '../../replica/backup/backup-reader.js';
-import { drawStorageId } from '../../replica/log/replica-log.js';
-import { forEachAtOnce } from '../../runtime/concurrency.js';
-import { untilAborted } from '../../runtime/timeouts.js';
-import { warn } from '../../runtime/warnings.js';
-import { MAX_SLOTS } from '../capacity/pace.js';
-import { barrierNameOf } from '../core/awaited-groups.js';
-import type { Listing } from '../core/catalogue-records.js';
-import { capacityRefusal, keptPlacement } from '../core/restore-refusals.js';
-import { assertOpen, confirmReachability, type HostParts, lastingRefusal, settlingMs } from '../host-parts.js';
-import type { GroupCalls } from '../operations/group-calls.js';
-import type { RestoreAllOptions } from '../options.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
+import type { BackupSummary } from '../../replica/backup/backup-reader.ts';
+import { drawStorageId } from '../../replica/log/replica-log.ts';
+import { forEachAtOnce } from '../../runtime/concurrency.ts';
+import { untilAborted } from '../../runtime/timeouts.ts';
+import { warn } from '../../runtime/warnings.ts';
+import { MAX_SLOTS } from '../capacity/pace.ts';
+import { barrierNameOf } from '../core/awaited-groups.ts';
+import type { Listing } from '../core/catalogue-records.ts';
+import { capacityRefusal, keptPlacement } from '../core/restore-refusals.ts';
+import { assertOpen, confirmReachability, type HostParts, lastingRefusal, settlingMs } from '../host-parts.ts';
+import type { GroupCalls } from '../operations/group-calls.ts';
+import type { RestoreAllOptions } from '../options.ts';
 import {
   BackupDirectory,
   type GroupFailure,
   type HostBackup,
   type HostRestore,
   type SavedGroup,
-} from './backup-directory.js';
-import { ForeignCopies } from './foreign-copies.js';
-import { byName, FILES_AT_ONCE, failureOf } from './group-backups.js';
+} from './backup-directory.ts';
+import { ForeignCopies } from './foreign-copies.ts';
+import { byName, FILES_AT_ONCE, failureOf } from './group-backups.ts';
 
 export interface ClusterRestoreHost<Group> extends HostParts<Group> {
   readonly calls: GroupCalls<Group>;

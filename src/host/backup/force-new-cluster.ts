@@ -1,18 +1,18 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { GraftError } from '../../base/errors.js';
-import { describe, parseClusterName, parseNodeId } from '../../base/names.js';
-import { checkOptions, oneOf } from '../../base/options.js';
-import { RecoveringLog, type Recovery } from '../../replica/backup/recovering-log.js';
-import { FORCE_OPTIONS, type ForceNewClusterOptions } from '../../replica/backup/recovery.js';
-import { inspectLog, LOCKED_NAME } from '../../replica/storage/directory-log-storage.js';
-import type { LogOwner } from '../../replica/storage/log-storage.js';
-import { openFailure } from '../../storage/files/denied-access.js';
-import { nodeFileSystem } from '../../storage/files/node-file-system.js';
-import { FileLock } from '../../storage/lock/lock.js';
-import { nameSome } from '../core/catalogue-records.js';
-import { DirectoryHostStorage, readHostOwner } from '../storage/directory-host-storage.js';
-import { type HostRecoveryOptions, type RecoveryGap, type RecoveryGaps, recoverHost } from './host-recovery.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, parseClusterName, parseNodeId } from '../../base/names.ts';
+import { checkOptions, oneOf } from '../../base/options.ts';
+import { RecoveringLog, type Recovery } from '../../replica/backup/recovering-log.ts';
+import { FORCE_OPTIONS, type ForceNewClusterOptions } from '../../replica/backup/recovery.ts';
+import { inspectLog, LOCKED_NAME } from '../../replica/storage/directory-log-storage.ts';
+import type { LogOwner } from '../../replica/storage/log-storage.ts';
+import { openFailure } from '../../storage/files/denied-access.ts';
+import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
+import { FileLock } from '../../storage/lock/lock.ts';
+import { nameSome } from '../core/catalogue-records.ts';
+import { DirectoryHostStorage, readHostOwner } from '../storage/directory-host-storage.ts';
+import { type HostRecoveryOptions, type RecoveryGap, type RecoveryGaps, recoverHost } from './host-recovery.ts';
 
 /**
  * Makes a surviving directory a new cluster whose only member is its replica. It keeps the whole log, since acknowledged

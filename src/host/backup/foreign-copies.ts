@@ -1,8 +1,8 @@
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import { nameSome } from '../core/catalogue-state.js';
-import { obstacleOf } from '../core/refusals.js';
-import { assertOpen, type HostParts } from '../host-parts.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
+import { nameSome } from '../core/catalogue-state.ts';
+import { obstacleOf } from '../core/refusals.ts';
+import { assertOpen, type HostParts } from '../host-parts.ts';
 
 const MAX_FOREIGN_COPIES = 15;
 

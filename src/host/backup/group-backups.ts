@@ -1,28 +1,28 @@
-import type { SnapshotStream } from '../../base/backups.js';
-import { causeText, GraftError } from '../../base/errors.js';
-import { describe, type NodeId } from '../../base/names.js';
-import { invalidOption } from '../../base/options.js';
-import { diagnose } from '../../base/remedies.js';
-import type { Administered } from '../../replica/admin.js';
-import type { SnapshotOptions } from '../../replica/backup/backups.js';
-import { forEachAtOnce } from '../../runtime/concurrency.js';
-import { onAbort } from '../../runtime/timeouts.js';
-import { awaitsRestore } from '../core/awaited-groups.js';
-import type { GroupId } from '../core/catalogue-records.js';
-import { unknownGroup } from '../core/catalogue-state.js';
-import { knownVoters } from '../core/refusals.js';
-import { assertOpen, type HostParts, settlingMs } from '../host-parts.js';
-import { notHere } from '../local/local-groups.js';
-import type { GroupCalls } from '../operations/group-calls.js';
-import { type BackupOptions, parseGroupName } from '../options.js';
+import type { SnapshotStream } from '../../base/backups.ts';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import { invalidOption } from '../../base/options.ts';
+import { diagnose } from '../../base/remedies.ts';
+import type { Administered } from '../../replica/admin.ts';
+import type { SnapshotOptions } from '../../replica/backup/backups.ts';
+import { forEachAtOnce } from '../../runtime/concurrency.ts';
+import { onAbort } from '../../runtime/timeouts.ts';
+import { awaitsRestore } from '../core/awaited-groups.ts';
+import type { GroupId } from '../core/catalogue-records.ts';
+import { unknownGroup } from '../core/catalogue-state.ts';
+import { knownVoters } from '../core/refusals.ts';
+import { assertOpen, type HostParts, settlingMs } from '../host-parts.ts';
+import { notHere } from '../local/local-groups.ts';
+import type { GroupCalls } from '../operations/group-calls.ts';
+import { type BackupOptions, parseGroupName } from '../options.ts';
 import {
   BackupDirectory,
   type GroupFailure,
   type HostBackup,
   type IncompleteGroup,
   type SavedGroup,
-} from './backup-directory.js';
-import { BackupTransfers, type GroupSnapshot, type TransferHost } from './backup-transfers.js';
+} from './backup-directory.ts';
+import { BackupTransfers, type GroupSnapshot, type TransferHost } from './backup-transfers.ts';
 
 export interface BackupHost<Group> extends HostParts<Group>, TransferHost {
   readonly calls: GroupCalls<Group>;

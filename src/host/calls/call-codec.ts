@@ -1,7 +1,7 @@
-import { causeText, GraftError, isError, rawMessage } from '../../base/errors.js';
-import { INVALID, matching, objectWith, parseJsonObject } from '../../base/json.js';
-import { describe, type NodeId } from '../../base/names.js';
-import { stringifyChecked } from '../../replica/machine/json-codec.js';
+import { causeText, GraftError, isError, rawMessage } from '../../base/errors.ts';
+import { INVALID, matching, objectWith, parseJsonObject } from '../../base/json.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import { stringifyChecked } from '../../replica/machine/json-codec.ts';
 
 /** The kind of the requests that carry a call. */
 export const CALL_KIND = 'call';

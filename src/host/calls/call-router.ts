@@ -1,19 +1,19 @@
-import { BackOff } from '../../base/backoff.js';
-import { GraftError } from '../../base/errors.js';
-import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import { onAbort, type Waiting, within } from '../../runtime/timeouts.js';
-import type { Listing } from '../core/catalogue-records.js';
-import { unknownGroup } from '../core/catalogue-state.js';
-import { isDown } from '../core/condition.js';
-import { preferenceOrder } from '../core/preference-order.js';
-import { targetVoters, votersAmong } from '../core/target.js';
-import { admissionWaitMs, optionalWaitMs, settlingMs } from '../host-parts.js';
-import type { RequestOutcome } from '../links/request-sessions.js';
-import type { GroupCalls } from '../operations/group-calls.js';
-import { type OpenOptions, parsePlacement } from '../options.js';
-import { CallBudget } from './call-budget.js';
-import { CALL_KIND, CallCodec } from './call-codec.js';
-import { type CallParts, type CallServer, IS_FOLLOWER } from './call-server.js';
+import { BackOff } from '../../base/backoff.ts';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type GroupNumber, type NodeId } from '../../base/names.ts';
+import { onAbort, type Waiting, within } from '../../runtime/timeouts.ts';
+import type { Listing } from '../core/catalogue-records.ts';
+import { unknownGroup } from '../core/catalogue-state.ts';
+import { isDown } from '../core/condition.ts';
+import { preferenceOrder } from '../core/preference-order.ts';
+import { targetVoters, votersAmong } from '../core/target.ts';
+import { admissionWaitMs, optionalWaitMs, settlingMs } from '../host-parts.ts';
+import type { RequestOutcome } from '../links/request-sessions.ts';
+import type { GroupCalls } from '../operations/group-calls.ts';
+import { type OpenOptions, parsePlacement } from '../options.ts';
+import { CallBudget } from './call-budget.ts';
+import { CALL_KIND, CallCodec } from './call-codec.ts';
+import { type CallParts, type CallServer, IS_FOLLOWER } from './call-server.ts';
 
 /** The result of `ReplicaHost.locate`. */
 export interface GroupLocation {

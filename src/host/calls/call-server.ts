@@ -1,16 +1,16 @@
-import { causeText, GraftError, omittedCauseText } from '../../base/errors.js';
-import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import type { MemberStep } from '../../replica/core/membership/membership-view.js';
-import type { ReplicaControl } from '../../replica/replica-control.js';
-import { bindContext } from '../../runtime/async-context.js';
-import { RANK } from '../capacity/rationed-queue.js';
-import { admissionWaitMs, type HostParts, settlingMs } from '../host-parts.js';
-import { type HostRequests, notRun } from '../links/host-requests.js';
-import type { RequestOutcome, SessionRequest } from '../links/request-sessions.js';
-import type { GroupCopy } from '../local/group-copy.js';
-import type { ServeOptions } from '../options.js';
-import { CallBudget } from './call-budget.js';
-import { CALL_KIND, CallCodec } from './call-codec.js';
+import { causeText, GraftError, omittedCauseText } from '../../base/errors.ts';
+import { describe, type GroupNumber, type NodeId } from '../../base/names.ts';
+import type { MemberStep } from '../../replica/core/membership/membership-view.ts';
+import type { ReplicaControl } from '../../replica/replica-control.ts';
+import { bindContext } from '../../runtime/async-context.ts';
+import { RANK } from '../capacity/rationed-queue.ts';
+import { admissionWaitMs, type HostParts, settlingMs } from '../host-parts.ts';
+import { type HostRequests, notRun } from '../links/host-requests.ts';
+import type { RequestOutcome, SessionRequest } from '../links/request-sessions.ts';
+import type { GroupCopy } from '../local/group-copy.ts';
+import type { ServeOptions } from '../options.ts';
+import { CallBudget } from './call-budget.ts';
+import { CALL_KIND, CallCodec } from './call-codec.ts';
 
 /** Asks a host to finish the calls on its copy. The payload is the version of the configuration, in decimal digits. */
 const DRAIN_KIND = 'drain';

@@ -1,5 +1,5 @@
-import type { CacheBudget, Reclaimable } from '../../replica/limits/limits.js';
-import type { Timer, Timers } from '../../runtime/clock.js';
+import type { CacheBudget, Reclaimable } from '../../replica/limits/limits.ts';
+import type { Timer, Timers } from '../../runtime/clock.ts';
 
 /** A group is idle once it has made no progress from one sweep to the next. */
 const SWEEP_MS = 5_000;

@@ -1,4 +1,4 @@
-import type { Backlog } from '../../replica/capacity/disk-guard.js';
+import type { Backlog } from '../../replica/capacity/disk-guard.ts';
 
 /** A group is stalled if it has had a backlog for this long without a commit. */
 const STALL_MS = 900;

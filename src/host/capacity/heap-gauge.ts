@@ -1,8 +1,8 @@
 import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics } from 'node:v8';
 import { measureMemory } from 'node:vm';
-import { processLimits } from '../../replica/limits/memory-limits.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
+import { processLimits } from '../../replica/limits/memory-limits.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
 
 export interface HeapReading {
   /** The live part of the heap, as a fraction of its limit. */

@@ -1,23 +1,23 @@
-import { GraftError } from '../../base/errors.js';
-import type { GroupNumber, NodeId } from '../../base/names.js';
-import { type MeasuringGuard, REMEASURE } from '../../replica/capacity/disk-guard.js';
-import { DiskShare, type SharedDisk } from '../../replica/capacity/disk-share.js';
-import { DiskSpace, type DiskSpaceDeps, type ReplicaSpace, RUNBOOK } from '../../replica/capacity/disk-space.js';
-import type { CopySize } from '../../replica/core/replication/cleaning.js';
+import { GraftError } from '../../base/errors.ts';
+import type { GroupNumber, NodeId } from '../../base/names.ts';
+import { type MeasuringGuard, REMEASURE } from '../../replica/capacity/disk-guard.ts';
+import { DiskShare, type SharedDisk } from '../../replica/capacity/disk-share.ts';
+import { DiskSpace, type DiskSpaceDeps, type ReplicaSpace, RUNBOOK } from '../../replica/capacity/disk-space.ts';
+import type { CopySize } from '../../replica/core/replication/cleaning.ts';
 import {
   quorumShortage,
   SHORTAGE,
   type SharedDiskBudget,
   type SharedDiskReading,
   sharedBudgetOf,
-} from '../../replica/core/replication/disk-budget.js';
-import type { Clock } from '../../runtime/clock.js';
-import { Permits } from '../../runtime/concurrency.js';
-import { within } from '../../runtime/timeouts.js';
-import { BATCH_BLOCK_BYTES } from '../../storage/wal/batch-file.js';
-import type { SharedLog } from '../storage/host-storage.js';
-import type { SharedVolume } from '../storage/shared-volume.js';
-import { DiskStalls } from './disk-stalls.js';
+} from '../../replica/core/replication/disk-budget.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { Permits } from '../../runtime/concurrency.ts';
+import { within } from '../../runtime/timeouts.ts';
+import { BATCH_BLOCK_BYTES } from '../../storage/wal/batch-file.ts';
+import type { SharedLog } from '../storage/host-storage.ts';
+import type { SharedVolume } from '../storage/shared-volume.ts';
+import { DiskStalls } from './disk-stalls.ts';
 
 export interface HostDiskDeps {
   readonly id: NodeId;

@@ -1,12 +1,12 @@
-import type { GraftError } from '../../base/errors.js';
-import { UNLIMITED_BYTES } from '../../base/host-vitals.js';
-import type { NodeId } from '../../base/names.js';
-import type { GroupsStatus } from '../../base/states.js';
-import { HEAP_SHORTAGE, type HeapShortage, type Heaps, heapFull } from '../../replica/limits/limits.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { Reporter } from '../../runtime/reporter.js';
-import type { CacheSweeper } from './cache-sweeper.js';
-import { HeapGauge, type HeapReading } from './heap-gauge.js';
+import type { GraftError } from '../../base/errors.ts';
+import { UNLIMITED_BYTES } from '../../base/host-vitals.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { GroupsStatus } from '../../base/states.ts';
+import { HEAP_SHORTAGE, type HeapShortage, type Heaps, heapFull } from '../../replica/limits/limits.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { Reporter } from '../../runtime/reporter.ts';
+import type { CacheSweeper } from './cache-sweeper.ts';
+import { HeapGauge, type HeapReading } from './heap-gauge.ts';
 
 /**
  * The live part of the heap at which each shortage can begin. Growth has to end below 80%: from there, V8 aborts a process that

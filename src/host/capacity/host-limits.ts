@@ -1,12 +1,12 @@
-import { ApplyLoad } from '../../replica/limits/apply-load.js';
-import { DatabaseSpace } from '../../replica/limits/database-space.js';
-import type { ReplicaLimits } from '../../replica/limits/limits.js';
-import { TransferPermits } from '../../replica/limits/transfer-permits.js';
-import type { Clock } from '../../runtime/clock.js';
-import { Permits } from '../../runtime/concurrency.js';
-import { CacheSweeper } from './cache-sweeper.js';
-import { HostHeaps } from './host-heaps.js';
-import { TimeSlice } from './time-slice.js';
+import { ApplyLoad } from '../../replica/limits/apply-load.ts';
+import { DatabaseSpace } from '../../replica/limits/database-space.ts';
+import type { ReplicaLimits } from '../../replica/limits/limits.ts';
+import { TransferPermits } from '../../replica/limits/transfer-permits.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { Permits } from '../../runtime/concurrency.ts';
+import { CacheSweeper } from './cache-sweeper.ts';
+import { HostHeaps } from './host-heaps.ts';
+import { TimeSlice } from './time-slice.ts';
 
 /** How many snapshots a host writes at once, and how many it sends. */
 const MAX_SNAPSHOTS = 2;

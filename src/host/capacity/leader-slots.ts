@@ -1,6 +1,6 @@
-import type { ReplicaControl } from '../../replica/replica-control.js';
-import { untilAborted } from '../../runtime/timeouts.js';
-import { type HostTask, RANK, type Rank, type RationedQueue } from './rationed-queue.js';
+import type { ReplicaControl } from '../../replica/replica-control.ts';
+import { untilAborted } from '../../runtime/timeouts.ts';
+import { type HostTask, RANK, type Rank, type RationedQueue } from './rationed-queue.ts';
 
 /**
  * Admission control for whatever wakes the leader of one group (docs/internals/groups.md, rule G11). An awake leader sends

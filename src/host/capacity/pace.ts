@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/names.js';
+import type { NodeId } from '../../base/names.ts';
 
 /** The most groups that campaign at once on a host, and the most that start, catch up or change their members. */
 export const MAX_SLOTS = 128;

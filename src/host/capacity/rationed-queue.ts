@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../runtime/clock.js';
-import { MAX_SLOTS } from './pace.js';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import { MAX_SLOTS } from './pace.ts';
 
 /** The order in which waiting tasks get their turn. Within a rank, the first to ask is first. */
 export const RANK = Object.freeze({ awaited: 0, first: 1, normal: 2, last: 3 } as const);

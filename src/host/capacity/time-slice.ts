@@ -1,5 +1,5 @@
-import { APPLY_TURN_MS } from '../../replica/limits/limits.js';
-import type { Clock } from '../../runtime/clock.js';
+import { APPLY_TURN_MS } from '../../replica/limits/limits.ts';
+import type { Clock } from '../../runtime/clock.ts';
 
 /** One time slice in each turn of the event loop, which its users, such as the groups that apply entries, take in rotation. */
 export class TimeSlice {

@@ -1,13 +1,13 @@
 import { crc32 } from 'node:zlib';
-import type { StateMachine } from '../../replica/state-machine.js';
+import type { StateMachine } from '../../replica/state-machine.ts';
 import {
   CATALOGUE_VERSION,
   type CatalogueCommand,
   type CatalogueEntry,
   type CatalogueResult,
   type Listing,
-} from '../core/catalogue-records.js';
-import { CatalogueState } from '../core/catalogue-state.js';
+} from '../core/catalogue-records.ts';
+import { CatalogueState } from '../core/catalogue-state.ts';
 
 const LISTINGS_PER_CHUNK = 256;
 

@@ -1,19 +1,19 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId } from '../../base/names.js';
-import type { ReplicaSeat, RosterMember } from '../../election/core/seats.js';
-import { CLOSE_TIMEOUT_MS } from '../../election/node/shell.js';
-import { RESERVED } from '../../replica/core/membership/roster.js';
-import type { SeatList } from '../../replica/core/membership/seats.js';
-import type { ReplicaEnvironment } from '../../replica/environment.js';
-import type { ReplicaSettings } from '../../replica/options.js';
-import { Replica } from '../../replica/replica.js';
-import type { ReplicaControl } from '../../replica/replica-control.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
-import { type Waiting, within } from '../../runtime/timeouts.js';
-import { isBarrierName } from '../core/awaited-groups.js';
-import type { CatalogueCommand, CatalogueResult } from '../core/catalogue-records.js';
-import { type Placed, type Target, targetOf } from '../core/target.js';
-import type { CatalogueMachine } from './catalogue-machine.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import type { ReplicaSeat, RosterMember } from '../../election/core/seats.ts';
+import { CLOSE_TIMEOUT_MS } from '../../election/node/shell.ts';
+import { RESERVED } from '../../replica/core/membership/roster.ts';
+import type { SeatList } from '../../replica/core/membership/seats.ts';
+import type { ReplicaEnvironment } from '../../replica/environment.ts';
+import type { ReplicaSettings } from '../../replica/options.ts';
+import { Replica } from '../../replica/replica.ts';
+import type { ReplicaControl } from '../../replica/replica-control.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import { type Waiting, within } from '../../runtime/timeouts.ts';
+import { isBarrierName } from '../core/awaited-groups.ts';
+import type { CatalogueCommand, CatalogueResult } from '../core/catalogue-records.ts';
+import { type Placed, type Target, targetOf } from '../core/target.ts';
+import type { CatalogueMachine } from './catalogue-machine.ts';
 
 export type CatalogueSettings = ReplicaSettings<CatalogueCommand, CatalogueResult>;
 

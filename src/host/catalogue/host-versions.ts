@@ -1,4 +1,4 @@
-import type { PeerVersions, VersionedGroup } from '../../replica/policy.js';
+import type { PeerVersions, VersionedGroup } from '../../replica/policy.ts';
 
 /** The highest version of a map that each version of the catalogue guarantees on all hosts. */
 const MAP_VERSION = { beforeUpgrade: 2, upgraded: 3 } as const;

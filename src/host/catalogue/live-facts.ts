@@ -1,13 +1,13 @@
-import type { HostVitals } from '../../base/host-vitals.js';
-import type { GroupNumber, NodeId } from '../../base/names.js';
-import type { MembershipView } from '../../replica/core/membership/membership-view.js';
-import type { Clock } from '../../runtime/clock.js';
-import { CATALOGUE_VERSION } from '../core/catalogue-records.js';
-import type { CatalogueState } from '../core/catalogue-state.js';
-import { isDown } from '../core/condition.js';
-import type { Beats } from '../core/covers/beats.js';
-import type { HostFacts } from '../core/host-io.js';
-import type { Catalogue } from './catalogue.js';
+import type { HostVitals } from '../../base/host-vitals.ts';
+import type { GroupNumber, NodeId } from '../../base/names.ts';
+import type { MembershipView } from '../../replica/core/membership/membership-view.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { CATALOGUE_VERSION } from '../core/catalogue-records.ts';
+import type { CatalogueState } from '../core/catalogue-state.ts';
+import { isDown } from '../core/condition.ts';
+import type { Beats } from '../core/covers/beats.ts';
+import type { HostFacts } from '../core/host-io.ts';
+import type { Catalogue } from './catalogue.ts';
 
 export interface FactSources extends Pick<HostFacts, 'id' | 'log' | 'viewOf' | 'hasRoom' | 'vitalsOf' | 'grantsEndMs'> {
   readonly clock: Clock;

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../base/names.js';
-import type { GroupsStatus, HostProblem } from '../../base/states.js';
-import { type Listing, MAX_LISTED_GROUPS } from '../core/catalogue-records.js';
-import { conditionOf, isDown, isStuck } from '../core/condition.js';
-import type { HostFacts } from '../core/host-io.js';
-import { type Target, targetOf, targetVoters } from '../core/target.js';
+import type { NodeId } from '../../base/names.ts';
+import type { GroupsStatus, HostProblem } from '../../base/states.ts';
+import { type Listing, MAX_LISTED_GROUPS } from '../core/catalogue-records.ts';
+import { conditionOf, isDown, isStuck } from '../core/condition.ts';
+import type { HostFacts } from '../core/host-io.ts';
+import { type Target, targetOf, targetVoters } from '../core/target.ts';
 
 type Counts = Pick<GroupsStatus, 'moving' | 'underReplicated' | 'maxListed' | 'hosts'>;
 

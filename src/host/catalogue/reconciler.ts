@@ -1,11 +1,11 @@
-import type { GraftError } from '../../base/errors.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
-import { StepLoop } from '../../runtime/step-loop.js';
-import { untilAborted, type Waiting } from '../../runtime/timeouts.js';
-import { RANK, RationedQueue } from '../capacity/rationed-queue.js';
-import { awaitsFounding } from '../core/copy-rules.js';
-import { HostCore } from '../core/host-core.js';
-import type { HostCoreOptions, HostEffect, HostFacts, HostInput, HostRequest } from '../core/host-io.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import { StepLoop } from '../../runtime/step-loop.ts';
+import { untilAborted, type Waiting } from '../../runtime/timeouts.ts';
+import { RANK, RationedQueue } from '../capacity/rationed-queue.ts';
+import { awaitsFounding } from '../core/copy-rules.ts';
+import { HostCore } from '../core/host-core.ts';
+import type { HostCoreOptions, HostEffect, HostFacts, HostInput, HostRequest } from '../core/host-io.ts';
 
 export type CopyEffect = Exclude<HostEffect, { readonly kind: 'request' | 'cancelRequest' }>;
 
@@ -137,8 +137,7 @@ export class Reconciler {
       const isMet = condition();
       if (isMet || this.#isStopped) finish(isMet);
     };
-    const waiters = (this.#waiters.get(subject) ?? new Set()).add(check);
-    this.#waiters.set(subject, waiters);
+    const waiters = this.#waiters.getOrInsertComputed(subject, () => new Set()).add(check);
     const timer =
       timeoutMs === undefined ? undefined : this.#clock.setTimer(Math.max(0, timeoutMs), () => finish(false));
     try {

@@ -1,8 +1,8 @@
-import { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { Beats } from '../core/covers/beats.js';
-import type { Catalogue } from './catalogue.js';
+import { GraftError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { Beats } from '../core/covers/beats.ts';
+import type { Catalogue } from './catalogue.ts';
 
 /** A member is reported after this many of the longest election timeouts. */
 const PATIENCE = 10;

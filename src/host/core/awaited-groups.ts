@@ -1,6 +1,6 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId } from '../../base/names.js';
-import { type AwaitedGroup, MAX_LISTED_GROUPS } from './catalogue-records.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import { type AwaitedGroup, MAX_LISTED_GROUPS } from './catalogue-records.ts';
 
 /** The ticket of a name that no call may withdraw. */
 const NO_TICKET = 0;

@@ -1,4 +1,4 @@
-import type { HostFacts, HostStep, PlannerState } from './host-io.js';
+import type { HostFacts, HostStep, PlannerState } from './host-io.ts';
 
 /** Under load, balancing makes one change in this time for each host, so its cost per host is the same in any cluster. */
 const INTERVAL_PER_HOST_MS = 4_000;

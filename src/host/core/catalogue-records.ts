@@ -1,7 +1,7 @@
-import type { Term } from '../../base/messages.js';
-import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import type { ReplicaSeat } from '../../election/core/seats.js';
-import type { MemberRole } from '../../replica/core/membership/membership-view.js';
+import type { Term } from '../../base/messages.ts';
+import { describe, type GroupNumber, type NodeId } from '../../base/names.ts';
+import type { ReplicaSeat } from '../../election/core/seats.ts';
+import type { MemberRole } from '../../replica/core/membership/membership-view.ts';
 
 // What the catalogue stores, and its commands (docs/internals/groups.md, rules G2 and G20). All of it is stored as JSON, so
 // the names are permanent.

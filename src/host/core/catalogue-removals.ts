@@ -1,5 +1,5 @@
-import { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
+import { GraftError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
 import {
   type CatalogueEntry,
   type CatalogueHead,
@@ -11,9 +11,9 @@ import {
   nameSome,
   type Reservation,
   type Retirement,
-} from './catalogue-records.js';
-import { groupsWithoutRoom } from './choosing.js';
-import type { HostLoads } from './host-loads.js';
+} from './catalogue-records.ts';
+import { groupsWithoutRoom } from './choosing.ts';
+import type { HostLoads } from './host-loads.ts';
 
 /** The rest of the catalogue. */
 interface Tables {

@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import { AwaitedGroups, awaitsRestore, isBarrierName } from './awaited-groups.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Term } from '../../base/messages.ts';
+import { describe, type GroupNumber, type NodeId } from '../../base/names.ts';
+import { AwaitedGroups, awaitsRestore, isBarrierName } from './awaited-groups.ts';
 import {
   type CatalogueCommand,
   type CatalogueEntry,
@@ -20,12 +20,12 @@ import {
   type Reservation,
   type Restored,
   type Retirement,
-} from './catalogue-records.js';
-import { CatalogueRemovals } from './catalogue-removals.js';
-import { chooseHosts, chooseLeader } from './choosing.js';
-import { CountedGroups, HostLoads } from './host-loads.js';
+} from './catalogue-records.ts';
+import { CatalogueRemovals } from './catalogue-removals.ts';
+import { chooseHosts, chooseLeader } from './choosing.ts';
+import { CountedGroups, HostLoads } from './host-loads.ts';
 
-export { nameSome } from './catalogue-records.js';
+export { nameSome } from './catalogue-records.ts';
 
 /** How many terms a group may use while the log's time does not advance, as it does after a wall clock was set back. */
 const SPARE_TERMS = 1_000;

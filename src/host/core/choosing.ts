@@ -1,9 +1,9 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import { quorumSize } from '../../base/quorum.js';
-import type { GroupId, HostChoice, Listing } from './catalogue-records.js';
-import type { HostLoads } from './host-loads.js';
-import { preferenceOrder } from './preference-order.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type GroupNumber, type NodeId } from '../../base/names.ts';
+import { quorumSize } from '../../base/quorum.ts';
+import type { GroupId, HostChoice, Listing } from './catalogue-records.ts';
+import type { HostLoads } from './host-loads.ts';
+import { preferenceOrder } from './preference-order.ts';
 
 // Chooses the hosts and the preferred leader of a group (docs/internals/groups.md, rule G22, choosing). The catalogue calls
 // these functions while it applies a command, so a change to their results needs a new version of its machine.

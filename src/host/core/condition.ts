@@ -1,8 +1,8 @@
-import { HOST_FAULT, MAX_STUCK_GROUPS } from '../../base/host-vitals.js';
-import type { GroupNumber, NodeId } from '../../base/names.js';
-import { quorumSize } from '../../base/quorum.js';
-import type { HostProblem } from '../../base/states.js';
-import type { HostFacts } from './host-io.js';
+import { HOST_FAULT, MAX_STUCK_GROUPS } from '../../base/host-vitals.ts';
+import type { GroupNumber, NodeId } from '../../base/names.ts';
+import { quorumSize } from '../../base/quorum.ts';
+import type { HostProblem } from '../../base/states.ts';
+import type { HostFacts } from './host-io.ts';
 
 // The one notion of a host's condition, for routing, placement, repair, readiness and status (docs/internals/groups.md, rule
 // G33, condition). A host diagnoses itself with `faultOf`, and every host combines that with its own view in `conditionOf`.

@@ -1,8 +1,8 @@
-import { type HostVitals, MAX_STUCK_GROUPS } from '../../base/host-vitals.js';
-import type { GroupNumber } from '../../base/names.js';
-import { type GroupId, reportedVoters } from './catalogue-records.js';
-import { isBrokenGroup, type Symptoms } from './condition.js';
-import type { HostFacts } from './host-io.js';
+import { type HostVitals, MAX_STUCK_GROUPS } from '../../base/host-vitals.ts';
+import type { GroupNumber } from '../../base/names.ts';
+import { type GroupId, reportedVoters } from './catalogue-records.ts';
+import { isBrokenGroup, type Symptoms } from './condition.ts';
+import type { HostFacts } from './host-io.ts';
 
 /** What a host observes about one of its copies. */
 export interface CopySymptoms extends GroupId {

@@ -1,5 +1,5 @@
-import type { GroupNumber } from '../../base/names.js';
-import type { Listing, Reservation } from './catalogue-records.js';
+import type { GroupNumber } from '../../base/names.ts';
+import type { Listing, Reservation } from './catalogue-records.ts';
 import type {
   CopyPhase,
   HostFacts,
@@ -10,8 +10,8 @@ import type {
   NameEvent,
   NameState,
   Retry,
-} from './host-io.js';
-import { targetOf } from './target.js';
+} from './host-io.ts';
+import { targetOf } from './target.ts';
 
 /** The backoff after a replica has failed. One that has run for the longest backoff begins again at the first. */
 const FIRST_BACKOFF_MS = 1_000;

@@ -1,5 +1,5 @@
-import type { GroupNumber, NodeId } from '../../base/names.js';
-import { CopyRules, STOPPED } from './copy-rules.js';
+import type { GroupNumber, NodeId } from '../../base/names.ts';
+import { CopyRules, STOPPED } from './copy-rules.ts';
 import {
   type ClusterState,
   type HostCoreOptions,
@@ -12,11 +12,11 @@ import {
   type NameEvent,
   type NameState,
   type Requester,
-} from './host-io.js';
-import { LeaderRules } from './leader-rules.js';
-import { PlacementRules } from './placement-rules.js';
-import { RemovalRules } from './removal-rules.js';
-import { RestoreRules } from './restore-rules.js';
+} from './host-io.ts';
+import { LeaderRules } from './leader-rules.ts';
+import { PlacementRules } from './placement-rules.ts';
+import { RemovalRules } from './removal-rules.ts';
+import { RestoreRules } from './restore-rules.ts';
 
 /** The rules of a {@link HostCore}. They keep no state of their own. */
 export interface HostRules {

@@ -1,10 +1,10 @@
-import type { HostVitals } from '../../base/host-vitals.js';
-import type { Term } from '../../base/messages.js';
-import type { GroupNumber, NodeId } from '../../base/names.js';
-import type { RosterMember, StorageId } from '../../election/core/seats.js';
-import type { MemberStep, MembershipView } from '../../replica/core/membership/membership-view.js';
-import type { CatalogueCommand, HostProfile, Listing } from './catalogue-records.js';
-import type { CatalogueState } from './catalogue-state.js';
+import type { HostVitals } from '../../base/host-vitals.ts';
+import type { Term } from '../../base/messages.ts';
+import type { GroupNumber, NodeId } from '../../base/names.ts';
+import type { RosterMember, StorageId } from '../../election/core/seats.ts';
+import type { MemberStep, MembershipView } from '../../replica/core/membership/membership-view.ts';
+import type { CatalogueCommand, HostProfile, Listing } from './catalogue-records.ts';
+import type { CatalogueState } from './catalogue-state.ts';
 
 // The inputs, state and effects of `HostCore`.
 

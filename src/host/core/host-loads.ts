@@ -1,5 +1,5 @@
-import type { NodeId } from '../../base/names.js';
-import type { HostProfile, Placement } from './catalogue-records.js';
+import type { NodeId } from '../../base/names.ts';
+import type { HostProfile, Placement } from './catalogue-records.ts';
 
 /** The zones and limits of the hosts, and how many copies and leaderships the targets of all groups give to each. */
 export class HostLoads {

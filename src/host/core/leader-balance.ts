@@ -1,6 +1,6 @@
-import type { NodeId } from '../../base/names.js';
-import type { Listing } from './catalogue-records.js';
-import type { HostLoads } from './host-loads.js';
+import type { NodeId } from '../../base/names.ts';
+import type { Listing } from './catalogue-records.ts';
+import type { HostLoads } from './host-loads.ts';
 
 /** A change of one group's preferred leader. */
 export interface LeaderShift {

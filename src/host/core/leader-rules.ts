@@ -1,12 +1,12 @@
-import type { Term } from '../../base/messages.js';
-import type { GroupNumber, NodeId } from '../../base/names.js';
-import type { MemberRole, MemberStep, MembershipView } from '../../replica/core/membership/membership-view.js';
-import type { Listing, Reservation } from './catalogue-records.js';
-import { isNewerReport } from './catalogue-state.js';
-import { canVote, hasWorkingQuorum, slowsQuorum } from './condition.js';
-import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.js';
-import { joinTimeoutMs } from './placement-stalls.js';
-import { isReachable, type Target, targetOf, targetVoters, votersAmong } from './target.js';
+import type { Term } from '../../base/messages.ts';
+import type { GroupNumber, NodeId } from '../../base/names.ts';
+import type { MemberRole, MemberStep, MembershipView } from '../../replica/core/membership/membership-view.ts';
+import type { Listing, Reservation } from './catalogue-records.ts';
+import { isNewerReport } from './catalogue-state.ts';
+import { canVote, hasWorkingQuorum, slowsQuorum } from './condition.ts';
+import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.ts';
+import { joinTimeoutMs } from './placement-stalls.ts';
+import { isReachable, type Target, targetOf, targetVoters, votersAmong } from './target.ts';
 
 /** How long the preferred host must have covered a group before it gets the leadership (rule G13, balance). */
 const BALANCE_AFTER_MS = 3_000;

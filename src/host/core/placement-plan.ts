@@ -1,13 +1,13 @@
-import type { NodeId } from '../../base/names.js';
-import { type Listing, type PlannedChange, reportedVoters } from './catalogue-records.js';
-import { chooseLeader, rankHosts } from './choosing.js';
-import { acceptsMoves, canVote, conditionOf, hasWorkingQuorum, isBrokenGroup } from './condition.js';
-import type { HostFacts, Stalls } from './host-io.js';
-import type { HostLoads } from './host-loads.js';
-import { LeaderBalance } from './leader-balance.js';
-import { hasLeavingVoter, missingVoters } from './placement-stalls.js';
-import { HostRoom } from './room.js';
-import { availableHosts, isReachable } from './target.js';
+import type { NodeId } from '../../base/names.ts';
+import { type Listing, type PlannedChange, reportedVoters } from './catalogue-records.ts';
+import { chooseLeader, rankHosts } from './choosing.ts';
+import { acceptsMoves, canVote, conditionOf, hasWorkingQuorum, isBrokenGroup } from './condition.ts';
+import type { HostFacts, Stalls } from './host-io.ts';
+import type { HostLoads } from './host-loads.ts';
+import { LeaderBalance } from './leader-balance.ts';
+import { hasLeavingVoter, missingVoters } from './placement-stalls.ts';
+import { HostRoom } from './room.ts';
+import { availableHosts, isReachable } from './target.ts';
 
 /** How many copies a host receives at once. */
 const MAX_INCOMING = 16;

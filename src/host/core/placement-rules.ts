@@ -1,7 +1,7 @@
-import type { NodeId } from '../../base/names.js';
-import { balanceAllowance, spendAllowance } from './balance-pace.js';
-import { reportedVoters } from './catalogue-records.js';
-import { conditionOf, isDown } from './condition.js';
+import type { NodeId } from '../../base/names.ts';
+import { balanceAllowance, spendAllowance } from './balance-pace.ts';
+import { reportedVoters } from './catalogue-records.ts';
+import { conditionOf, isDown } from './condition.ts';
 import type {
   ClusterState,
   HostCoreOptions,
@@ -10,10 +10,10 @@ import type {
   HostStep,
   PlannerState,
   Stalls,
-} from './host-io.js';
-import { PlacementPlan, type PlanInput } from './placement-plan.js';
-import { findStalls, type StallInput } from './placement-stalls.js';
-import { availableHosts, isReachable, silentAmong, targetOf } from './target.js';
+} from './host-io.ts';
+import { PlacementPlan, type PlanInput } from './placement-plan.ts';
+import { findStalls, type StallInput } from './placement-stalls.ts';
+import { availableHosts, isReachable, silentAmong, targetOf } from './target.ts';
 
 /** A plan passes over all groups, so changes are collected before it: for 50 ms, and a further second for 20,000 groups. */
 const PLAN_DELAY_MS = 50;

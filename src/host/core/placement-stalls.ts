@@ -1,8 +1,8 @@
-import type { GroupNumber, NodeId } from '../../base/names.js';
-import { type Listing, reportedVoters } from './catalogue-records.js';
-import { hasWorkingQuorum, isDown, slowsQuorum } from './condition.js';
-import type { HostFacts, HostStep, MoveWatch, Stalls } from './host-io.js';
-import { isReachable } from './target.js';
+import type { GroupNumber, NodeId } from '../../base/names.ts';
+import { type Listing, reportedVoters } from './catalogue-records.ts';
+import { hasWorkingQuorum, isDown, slowsQuorum } from './condition.ts';
+import type { HostFacts, HostStep, MoveWatch, Stalls } from './host-io.ts';
+import { isReachable } from './target.ts';
 
 // Finds destinations that answer beats but whose copies do not come to vote (docs/internals/groups.md, rule G25, repair).
 

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/names.js';
+import type { NodeId } from '../../base/names.ts';
 
 /**
  * Orders the voters of a group, the preferred leader first (docs/internals/groups.md, rule G13, balance). The second place

@@ -1,9 +1,9 @@
-import type { GroupNumber } from '../../base/names.js';
-import type { Listing } from './catalogue-records.js';
-import { conditionOf, isBrokenGroup, isStuck, SUSPICIOUS_STARTS } from './condition.js';
-import type { HostFacts } from './host-io.js';
-import { knownVoters } from './refusals.js';
-import { targetOf } from './target.js';
+import type { GroupNumber } from '../../base/names.ts';
+import type { Listing } from './catalogue-records.ts';
+import { conditionOf, isBrokenGroup, isStuck, SUSPICIOUS_STARTS } from './condition.ts';
+import type { HostFacts } from './host-io.ts';
+import { knownVoters } from './refusals.ts';
+import { targetOf } from './target.ts';
 
 /**
  * Decides when a host that has started can stand in for the next one to be stopped (docs/internals/groups.md, rule G34,

@@ -1,9 +1,9 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId } from '../../base/names.js';
-import type { GroupId, Listing } from './catalogue-records.js';
-import { nameSome } from './catalogue-state.js';
-import { groupsWithoutRoom } from './choosing.js';
-import type { HostFacts } from './host-io.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import type { GroupId, Listing } from './catalogue-records.ts';
+import { nameSome } from './catalogue-state.ts';
+import { groupsWithoutRoom } from './choosing.ts';
+import type { HostFacts } from './host-io.ts';
 import {
   availableHosts,
   choiceOf,
@@ -14,7 +14,7 @@ import {
   targetOf,
   targetVoters,
   votersAmong,
-} from './target.js';
+} from './target.ts';
 
 // The checks before an operation begins, which refuse one that could not finish. No data depends on them: a host can fail
 // right afterwards, and the rules that carry out the operation then wait.

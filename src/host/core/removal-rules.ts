@@ -1,7 +1,7 @@
-import type { NodeId } from '../../base/names.js';
-import type { CatalogueCommand, Retirement } from './catalogue-records.js';
-import type { HostFacts, HostRequest } from './host-io.js';
-import { hasReachableQuorum, isReachable, targetOf, votersAmong } from './target.js';
+import type { NodeId } from '../../base/names.ts';
+import type { CatalogueCommand, Retirement } from './catalogue-records.ts';
+import type { HostFacts, HostRequest } from './host-io.ts';
+import { hasReachableQuorum, isReachable, targetOf, votersAmong } from './target.ts';
 
 /**
  * Completes the removal of hosts (docs/internals/groups.md, rule G18, removing a host). A host that left the catalogue first

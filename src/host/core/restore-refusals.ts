@@ -1,10 +1,10 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId } from '../../base/names.js';
-import { quorumSize } from '../../base/quorum.js';
-import type { Listing } from './catalogue-records.js';
-import type { HostFacts } from './host-io.js';
-import { knownVoters, placementRefusal } from './refusals.js';
-import { availableHosts, hasReachableQuorum, silentAmong } from './target.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import { quorumSize } from '../../base/quorum.ts';
+import type { Listing } from './catalogue-records.ts';
+import type { HostFacts } from './host-io.ts';
+import { knownVoters, placementRefusal } from './refusals.ts';
+import { availableHosts, hasReachableQuorum, silentAmong } from './target.ts';
 
 // The checks before groups are restored, replaced or removed.
 

@@ -1,11 +1,11 @@
-import type { NodeId } from '../../base/names.js';
-import { quorumSize } from '../../base/quorum.js';
-import type { MembershipView } from '../../replica/core/membership/membership-view.js';
-import { isBarrierName } from './awaited-groups.js';
-import type { Reservation } from './catalogue-records.js';
-import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.js';
-import { leavesNoQuorum, type VoterSets, voterSetsOf } from './stop-confirmations.js';
-import { isReachable, targetOf, targetVoters, votersAmong } from './target.js';
+import type { NodeId } from '../../base/names.ts';
+import { quorumSize } from '../../base/quorum.ts';
+import type { MembershipView } from '../../replica/core/membership/membership-view.ts';
+import { isBarrierName } from './awaited-groups.ts';
+import type { Reservation } from './catalogue-records.ts';
+import type { HostCoreOptions, HostFacts, HostRequest, HostStep, NameState } from './host-io.ts';
+import { leavesNoQuorum, type VoterSets, voterSetsOf } from './stop-confirmations.ts';
+import { isReachable, targetOf, targetVoters, votersAmong } from './target.ts';
 
 type Verdict = 'commit' | 'cancel' | undefined;
 

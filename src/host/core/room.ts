@@ -4,11 +4,11 @@ import {
   MAX_SIZED_GROUPS,
   type SizedGroup,
   UNLIMITED_BYTES,
-} from '../../base/host-vitals.js';
-import type { NodeId } from '../../base/names.js';
-import { type Listing, reportedVoters } from './catalogue-records.js';
-import { canVote } from './condition.js';
-import type { HostFacts } from './host-io.js';
+} from '../../base/host-vitals.ts';
+import type { NodeId } from '../../base/names.ts';
+import { type Listing, reportedVoters } from './catalogue-records.ts';
+import { canVote } from './condition.ts';
+import type { HostFacts } from './host-io.ts';
 
 // Decides whether a copy fits a host before it is sent (docs/internals/groups.md, rule G23, planned moves).
 

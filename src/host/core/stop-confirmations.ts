@@ -1,8 +1,8 @@
-import type { Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import { type Listing, reportedVoters } from './catalogue-records.js';
-import type { HostFacts } from './host-io.js';
-import { targetOf, targetVoters } from './target.js';
+import type { Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import { type Listing, reportedVoters } from './catalogue-records.ts';
+import type { HostFacts } from './host-io.ts';
+import { targetOf, targetVoters } from './target.ts';
 
 // When a removed or replaced group can no longer have a leader (docs/internals/groups.md, rule G32, ending a group).
 

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../base/names.js';
-import type { ReplicaRole } from '../../base/states.js';
-import type { ReplicaSeat, RosterMember, StorageId } from '../../election/core/seats.js';
-import { type ConfigurationEntry, hasMember, memberAt } from '../../replica/core/membership/configuration.js';
-import { isRecoveryEntry, rosterOf } from '../../replica/core/membership/roster.js';
-import type { SeatList } from '../../replica/core/membership/seats.js';
+import type { NodeId } from '../../base/names.ts';
+import type { ReplicaRole } from '../../base/states.ts';
+import type { ReplicaSeat, RosterMember, StorageId } from '../../election/core/seats.ts';
+import { type ConfigurationEntry, hasMember, memberAt } from '../../replica/core/membership/configuration.ts';
+import { isRecoveryEntry, rosterOf } from '../../replica/core/membership/roster.ts';
+import type { SeatList } from '../../replica/core/membership/seats.ts';
 
 export type RecoveryOutcome = 'recovered' | 'incomplete' | 'lost';
 

@@ -1,12 +1,12 @@
-import { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import { quorumSize } from '../../base/quorum.js';
-import type { MemberRole } from '../../replica/core/membership/membership-view.js';
-import { RESERVED } from '../../replica/core/membership/roster.js';
-import type { HostChoice, Listing } from './catalogue-records.js';
-import { conditionOf, type HostCondition } from './condition.js';
-import type { HostFacts } from './host-io.js';
-import { HostRoom } from './room.js';
+import { GraftError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import { quorumSize } from '../../base/quorum.ts';
+import type { MemberRole } from '../../replica/core/membership/membership-view.ts';
+import { RESERVED } from '../../replica/core/membership/roster.ts';
+import type { HostChoice, Listing } from './catalogue-records.ts';
+import { conditionOf, type HostCondition } from './condition.ts';
+import type { HostFacts } from './host-io.ts';
+import { HostRoom } from './room.ts';
 
 /** The members that a group should have, with their roles (docs/internals/groups.md, rule G20, target and report). */
 export type Target = ReadonlyMap<NodeId, 'voter' | 'learner'>;

@@ -1,9 +1,9 @@
-import { GraftError } from '../../base/errors.js';
-import type { ClusterName, GroupNumber, NodeId } from '../../base/names.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
-import type { ChannelContext, ChannelDriver } from '../../transport/channel-driver.js';
-import type { PeerChannelDriver } from '../../transport/peer-channel-driver.js';
-import { type Codec, TypedChannel } from '../../transport/typed-channel.js';
+import { GraftError } from '../../base/errors.ts';
+import type { ClusterName, GroupNumber, NodeId } from '../../base/names.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { ChannelContext, ChannelDriver } from '../../transport/channel-driver.ts';
+import type { PeerChannelDriver } from '../../transport/peer-channel-driver.ts';
+import { type Codec, TypedChannel } from '../../transport/typed-channel.ts';
 import {
   BUNDLE_OVERHEAD_BYTES,
   type Bundle,
@@ -11,7 +11,7 @@ import {
   encodeBundle,
   FRAME_OVERHEAD_BYTES,
   type GroupFrame,
-} from '../wire/codec.js';
+} from '../wire/codec.ts';
 
 /** `beats` carries beats and elections, which must not wait behind the entries and snapshots on `groups`. */
 export type LaneName = 'beats' | 'groups';

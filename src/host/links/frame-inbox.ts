@@ -1,8 +1,8 @@
-import type { NodeId } from '../../base/names.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { HostPace } from '../capacity/pace.js';
-import { TimeSlice } from '../capacity/time-slice.js';
-import type { GroupFrame } from '../wire/codec.js';
+import type { NodeId } from '../../base/names.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { HostPace } from '../capacity/pace.ts';
+import { TimeSlice } from '../capacity/time-slice.ts';
+import type { GroupFrame } from '../wire/codec.ts';
 
 interface QueuedFrame extends GroupFrame {
   readonly from: NodeId;

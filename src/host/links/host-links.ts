@@ -1,20 +1,20 @@
-import type { GraftError } from '../../base/errors.js';
-import type { HostVitals } from '../../base/host-vitals.js';
-import type { Instant } from '../../base/instants.js';
-import type { Incarnation } from '../../base/messages.js';
-import type { GroupNumber, NodeId } from '../../base/names.js';
-import type { Timings } from '../../base/timings.js';
-import { toGraftError } from '../../replica/log/replica-log.js';
-import { type Clock, instantOf } from '../../runtime/clock.js';
-import { StepLoop } from '../../runtime/step-loop.js';
-import type { HostHeaps } from '../capacity/host-heaps.js';
-import { HostPace } from '../capacity/pace.js';
-import { Beats, type BeatsEffect, type BeatsInput } from '../core/covers/beats.js';
-import type { Beat } from '../core/covers/messages.js';
-import { type Bundle, SESSION_FRAMES } from '../wire/codec.js';
-import { BundleLane, type BundleLaneOptions, type LaneName } from './bundles.js';
-import { FrameInbox } from './frame-inbox.js';
-import { HostRequests } from './host-requests.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { HostVitals } from '../../base/host-vitals.ts';
+import type { Instant } from '../../base/instants.ts';
+import type { Incarnation } from '../../base/messages.ts';
+import type { GroupNumber, NodeId } from '../../base/names.ts';
+import type { Timings } from '../../base/timings.ts';
+import { toGraftError } from '../../replica/log/replica-log.ts';
+import { type Clock, instantOf } from '../../runtime/clock.ts';
+import { StepLoop } from '../../runtime/step-loop.ts';
+import type { HostHeaps } from '../capacity/host-heaps.ts';
+import { HostPace } from '../capacity/pace.ts';
+import { Beats, type BeatsEffect, type BeatsInput } from '../core/covers/beats.ts';
+import type { Beat } from '../core/covers/messages.ts';
+import { type Bundle, SESSION_FRAMES } from '../wire/codec.ts';
+import { BundleLane, type BundleLaneOptions, type LaneName } from './bundles.ts';
+import { FrameInbox } from './frame-inbox.ts';
+import { HostRequests } from './host-requests.ts';
 
 /** Receives what the other hosts mean for this one's groups. */
 export interface LinkListener {

@@ -1,10 +1,10 @@
-import { causeText } from '../../base/errors.js';
-import type { Incarnation } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import { LinkWindow } from '../../replica/limits/link-window.js';
-import type { Clock } from '../../runtime/clock.js';
-import { onAbort, type Waiting } from '../../runtime/timeouts.js';
-import type { HostPace } from '../capacity/pace.js';
+import { causeText } from '../../base/errors.ts';
+import type { Incarnation } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import { LinkWindow } from '../../replica/limits/link-window.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { onAbort, type Waiting } from '../../runtime/timeouts.ts';
+import type { HostPace } from '../capacity/pace.ts';
 import {
   decodeSessionMessage,
   EMPTY_SESSION_MESSAGE,
@@ -14,11 +14,11 @@ import {
   SESSION_SLOTS,
   type SessionAnswer,
   type SessionMessage,
-} from '../wire/codec.js';
-import type { BundleLane } from './bundles.js';
-import { RequestAdmission } from './request-admission.js';
-import { type RequestOutcome, RequestSessions, type SessionRequest } from './request-sessions.js';
-import { type OutboxMessage, SessionOutbox } from './session-outbox.js';
+} from '../wire/codec.ts';
+import type { BundleLane } from './bundles.ts';
+import { RequestAdmission } from './request-admission.ts';
+import { type RequestOutcome, RequestSessions, type SessionRequest } from './request-sessions.ts';
+import { type OutboxMessage, SessionOutbox } from './session-outbox.ts';
 
 /** It has to bound the work that it accepts. If it throws, or its answer is too large, the outcome is `unknown`. */
 export type SessionRequestHandler = (request: SessionRequest, from: NodeId) => RequestOutcome | Promise<RequestOutcome>;

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../runtime/clock.js';
-import type { SessionOutbox } from './session-outbox.js';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { SessionOutbox } from './session-outbox.ts';
 
 /**
  * In each period, `initial` requests may start, and `growth` more for each that finishes and for each of the busiest recent period.

@@ -1,9 +1,9 @@
-import type { Incarnation } from '../../base/messages.js';
-import type { GroupNumber, NodeId } from '../../base/names.js';
-import { MAX_MEMBERS } from '../../replica/core/membership/roster.js';
-import type { Clock } from '../../runtime/clock.js';
-import { EMPTY_SESSION_MESSAGE, SESSION_OVERHEAD_BYTES, type SessionMessage } from '../wire/codec.js';
-import type { OutboxMessage, SessionOutbox } from './session-outbox.js';
+import type { Incarnation } from '../../base/messages.ts';
+import type { GroupNumber, NodeId } from '../../base/names.ts';
+import { MAX_MEMBERS } from '../../replica/core/membership/roster.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { EMPTY_SESSION_MESSAGE, SESSION_OVERHEAD_BYTES, type SessionMessage } from '../wire/codec.ts';
+import type { OutboxMessage, SessionOutbox } from './session-outbox.ts';
 
 /** What one host asks of another. */
 export interface SessionRequest {

@@ -1,5 +1,5 @@
-import { MAX_SNAPSHOT_QUEUE_BYTES } from '../../replica/core/replication/snapshot-window.js';
-import type { LinkSender, LinkWindow, ProbeKind } from '../../replica/limits/link-window.js';
+import { MAX_SNAPSHOT_QUEUE_BYTES } from '../../replica/core/replication/snapshot-window.ts';
+import type { LinkSender, LinkWindow, ProbeKind } from '../../replica/limits/link-window.ts';
 
 /** A message that waits for room on the link. The outbox calls exactly one of its methods, once. */
 export interface OutboxMessage {

@@ -1,14 +1,14 @@
-import type { GroupNumber } from '../../base/names.js';
-import type { Rng } from '../../base/random.js';
-import { listOf } from '../../replica/core/membership/roster.js';
-import type { LogRecord } from '../../replica/core/replication/log.js';
-import { drawStorageId } from '../../replica/log/replica-log.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
-import { Permits } from '../../runtime/concurrency.js';
-import type { Catalogue } from '../catalogue/catalogue.js';
-import type { Listing } from '../core/catalogue-records.js';
-import type { CopyLabel } from '../core/host-io.js';
-import type { NewCopy, SharedLog } from '../storage/host-storage.js';
+import type { GroupNumber } from '../../base/names.ts';
+import type { Rng } from '../../base/random.ts';
+import { listOf } from '../../replica/core/membership/roster.ts';
+import type { LogRecord } from '../../replica/core/replication/log.ts';
+import { drawStorageId } from '../../replica/log/replica-log.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import { Permits } from '../../runtime/concurrency.ts';
+import type { Catalogue } from '../catalogue/catalogue.ts';
+import type { Listing } from '../core/catalogue-records.ts';
+import type { CopyLabel } from '../core/host-io.ts';
+import type { NewCopy, SharedLog } from '../storage/host-storage.ts';
 
 export interface CopyStoreListener {
   stored(kind: 'created' | 'deleted', number: GroupNumber): void;

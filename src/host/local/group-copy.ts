@@ -1,25 +1,25 @@
-import { causeText, GraftError, type GraftErrorCode } from '../../base/errors.js';
-import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import { type Advice, advise } from '../../base/remedies.js';
-import { CLOSE_TIMEOUT_MS } from '../../election/node/shell.js';
-import type { MembershipView } from '../../replica/core/membership/membership-view.js';
-import type { DatabaseLocation, ResumeDatabase } from '../../replica/machine/persistent/managed-database.js';
-import type { PersistentStateMachine } from '../../replica/machine/persistent/persistent-state-machine.js';
-import type { ReplicaControl } from '../../replica/replica-control.js';
-import { untilAborted, within } from '../../runtime/timeouts.js';
-import { type HostTask, RANK, type Rank } from '../capacity/rationed-queue.js';
-import type { Catalogue } from '../catalogue/catalogue.js';
-import type { Reconciler } from '../catalogue/reconciler.js';
-import type { CopyLabel, CopyPhase, Retry, StartEffect } from '../core/host-io.js';
-import type { FinalState } from '../core/stop-confirmations.js';
-import { votersAmong } from '../core/target.js';
-import type { GroupOptions } from '../options.js';
-import type { SharedLog } from '../storage/host-storage.js';
-import type { DatabaseCopy, GroupDatabases } from './group-databases.js';
-import { ALL_HOSTS } from './group-driver.js';
-import { GroupRun, type RunContext, type RunListener } from './group-run.js';
-import { MachineProbe } from './machine-probe.js';
-import { DATABASES_GUIDE, explainStartFailure, StartCheck, type StartContext, wrongStart } from './start-check.js';
+import { causeText, GraftError, type GraftErrorCode } from '../../base/errors.ts';
+import { describe, type GroupNumber, type NodeId } from '../../base/names.ts';
+import { type Advice, advise } from '../../base/remedies.ts';
+import { CLOSE_TIMEOUT_MS } from '../../election/node/shell.ts';
+import type { MembershipView } from '../../replica/core/membership/membership-view.ts';
+import type { DatabaseLocation, ResumeDatabase } from '../../replica/machine/persistent/managed-database.ts';
+import type { PersistentStateMachine } from '../../replica/machine/persistent/persistent-state-machine.ts';
+import type { ReplicaControl } from '../../replica/replica-control.ts';
+import { untilAborted, within } from '../../runtime/timeouts.ts';
+import { type HostTask, RANK, type Rank } from '../capacity/rationed-queue.ts';
+import type { Catalogue } from '../catalogue/catalogue.ts';
+import type { Reconciler } from '../catalogue/reconciler.ts';
+import type { CopyLabel, CopyPhase, Retry, StartEffect } from '../core/host-io.ts';
+import type { FinalState } from '../core/stop-confirmations.ts';
+import { votersAmong } from '../core/target.ts';
+import type { GroupOptions } from '../options.ts';
+import type { SharedLog } from '../storage/host-storage.ts';
+import type { DatabaseCopy, GroupDatabases } from './group-databases.ts';
+import { ALL_HOSTS } from './group-driver.ts';
+import { GroupRun, type RunContext, type RunListener } from './group-run.ts';
+import { MachineProbe } from './machine-probe.ts';
+import { DATABASES_GUIDE, explainStartFailure, StartCheck, type StartContext, wrongStart } from './start-check.ts';
 
 /** What all copies of a host share. */
 export interface CopyContext<Group> extends RunContext, StartContext {

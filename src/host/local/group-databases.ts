@@ -1,29 +1,29 @@
 import { sep } from 'node:path';
-import { causeText, GraftError } from '../../base/errors.js';
-import { describe, type GroupNumber } from '../../base/names.js';
-import { LogView } from '../../replica/core/replication/log-view.js';
-import { readContent } from '../../replica/log/replica-log.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { describe, type GroupNumber } from '../../base/names.ts';
+import { LogView } from '../../replica/core/replication/log-view.ts';
+import { readContent } from '../../replica/log/replica-log.ts';
 import {
   type DatabaseLocation,
   managedDatabaseOf,
   type ResumeDatabase,
-} from '../../replica/machine/persistent/managed-database.js';
-import type { PersistentStateMachine } from '../../replica/machine/persistent/persistent-state-machine.js';
-import type { StoredLog } from '../../replica/storage/log-storage.js';
-import { snapshotStreamsOf } from '../../replica/storage/snapshot-streams.js';
-import { decodeBookmark, logIdOf } from '../../replica/wire/persistent-formats.js';
-import { warn } from '../../runtime/warnings.js';
-import type { Catalogue } from '../catalogue/catalogue.js';
-import type { Reconciler } from '../catalogue/reconciler.js';
+} from '../../replica/machine/persistent/managed-database.ts';
+import type { PersistentStateMachine } from '../../replica/machine/persistent/persistent-state-machine.ts';
+import type { StoredLog } from '../../replica/storage/log-storage.ts';
+import { snapshotStreamsOf } from '../../replica/storage/snapshot-streams.ts';
+import { decodeBookmark, logIdOf } from '../../replica/wire/persistent-formats.ts';
+import { warn } from '../../runtime/warnings.ts';
+import type { Catalogue } from '../catalogue/catalogue.ts';
+import type { Reconciler } from '../catalogue/reconciler.ts';
 import {
   type DatabaseClaim,
   type DatabaseFacts,
   type DatabaseOwnership,
   DatabaseRules,
-} from '../core/database-rules.js';
-import type { LogCondition } from '../core/host-io.js';
-import type { SharedLog } from '../storage/host-storage.js';
-import { DATABASES_GUIDE, type StartCheck } from './start-check.js';
+} from '../core/database-rules.ts';
+import type { LogCondition } from '../core/host-io.ts';
+import type { SharedLog } from '../storage/host-storage.ts';
+import { DATABASES_GUIDE, type StartCheck } from './start-check.ts';
 
 export interface GroupDatabaseDeps {
   readonly log: SharedLog;

@@ -1,12 +1,12 @@
-import { GraftError } from '../../base/errors.js';
-import { type Message, type PreVoteRequest, senderOf } from '../../base/messages.js';
-import type { GroupNumber, NodeId } from '../../base/names.js';
-import type { DriverContext, DriverPeer, RpcDriver } from '../../election/rpc-driver.js';
-import { decodeFrame, encodeFrame } from '../../election/wire/codec.js';
-import { EnvironmentDriver, type ReplicaEnvironment, type StartedOptions } from '../../replica/environment.js';
-import type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../../transport/peer-channel-driver.js';
-import type { LaneName } from '../links/bundles.js';
-import type { HostLinks } from '../links/host-links.js';
+import { GraftError } from '../../base/errors.ts';
+import { type Message, type PreVoteRequest, senderOf } from '../../base/messages.ts';
+import type { GroupNumber, NodeId } from '../../base/names.ts';
+import type { DriverContext, DriverPeer, RpcDriver } from '../../election/rpc-driver.ts';
+import { decodeFrame, encodeFrame } from '../../election/wire/codec.ts';
+import { EnvironmentDriver, type ReplicaEnvironment, type StartedOptions } from '../../replica/environment.ts';
+import type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../../transport/peer-channel-driver.ts';
+import type { LaneName } from '../links/bundles.ts';
+import type { HostLinks } from '../links/host-links.ts';
 
 /** The address in a group's option `join`. It stands for all hosts that may have the group. */
 export const ALL_HOSTS = 'all-hosts';

@@ -1,22 +1,22 @@
-import type { PreVoteRequest } from '../../base/messages.js';
-import type { GroupNumber, NodeId } from '../../base/names.js';
-import type { Administered } from '../../replica/admin.js';
-import type { DiskSpaceDeps, ReplicaSpace } from '../../replica/capacity/disk-space.js';
-import type { StartedOptions } from '../../replica/environment.js';
-import type { DatabaseLocation, ResumeDatabase } from '../../replica/machine/persistent/managed-database.js';
-import type { ReplicaPolicy } from '../../replica/policy.js';
-import type { ReplicaControl } from '../../replica/replica-control.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
-import type { HostDisk } from '../capacity/host-disk.js';
-import type { HostLimits } from '../capacity/host-limits.js';
-import { LeaderSlots } from '../capacity/leader-slots.js';
-import { type HostTask, RANK, type Rank, type RationedQueue } from '../capacity/rationed-queue.js';
-import type { HostVersions } from '../catalogue/host-versions.js';
-import type { GroupCovers } from '../core/covers/group-covers.js';
-import { preferenceOrder } from '../core/preference-order.js';
-import type { HostLinks } from '../links/host-links.js';
-import { type DriverOwner, GroupDriver } from './group-driver.js';
-import { type StartCheck, wrongStart } from './start-check.js';
+import type { PreVoteRequest } from '../../base/messages.ts';
+import type { GroupNumber, NodeId } from '../../base/names.ts';
+import type { Administered } from '../../replica/admin.ts';
+import type { DiskSpaceDeps, ReplicaSpace } from '../../replica/capacity/disk-space.ts';
+import type { StartedOptions } from '../../replica/environment.ts';
+import type { DatabaseLocation, ResumeDatabase } from '../../replica/machine/persistent/managed-database.ts';
+import type { ReplicaPolicy } from '../../replica/policy.ts';
+import type { ReplicaControl } from '../../replica/replica-control.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { HostDisk } from '../capacity/host-disk.ts';
+import type { HostLimits } from '../capacity/host-limits.ts';
+import { LeaderSlots } from '../capacity/leader-slots.ts';
+import { type HostTask, RANK, type Rank, type RationedQueue } from '../capacity/rationed-queue.ts';
+import type { HostVersions } from '../catalogue/host-versions.ts';
+import type { GroupCovers } from '../core/covers/group-covers.ts';
+import { preferenceOrder } from '../core/preference-order.ts';
+import type { HostLinks } from '../links/host-links.ts';
+import { type DriverOwner, GroupDriver } from './group-driver.ts';
+import { type StartCheck, wrongStart } from './start-check.ts';
 
 const POLICY: ReplicaPolicy = Object.freeze({
   comparesLazily: true,

@@ -1,15 +1,15 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import type { Rng } from '../../base/random.js';
-import { Permits } from '../../runtime/concurrency.js';
-import { sleepUnlessAborted } from '../../runtime/timeouts.js';
-import type { CopyEffect } from '../catalogue/reconciler.js';
-import { SUSPICIOUS_STARTS } from '../core/condition.js';
-import type { CopyLabel } from '../core/host-io.js';
-import type { FinalState } from '../core/stop-confirmations.js';
-import { CopyStore, type CopyStoreListener } from './copy-store.js';
-import { type CopyContext, GroupCopy } from './group-copy.js';
-import { type GroupDatabaseDeps, GroupDatabases } from './group-databases.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type GroupNumber, type NodeId } from '../../base/names.ts';
+import type { Rng } from '../../base/random.ts';
+import { Permits } from '../../runtime/concurrency.ts';
+import { sleepUnlessAborted } from '../../runtime/timeouts.ts';
+import type { CopyEffect } from '../catalogue/reconciler.ts';
+import { SUSPICIOUS_STARTS } from '../core/condition.ts';
+import type { CopyLabel } from '../core/host-io.ts';
+import type { FinalState } from '../core/stop-confirmations.ts';
+import { CopyStore, type CopyStoreListener } from './copy-store.ts';
+import { type CopyContext, GroupCopy } from './group-copy.ts';
+import { type GroupDatabaseDeps, GroupDatabases } from './group-databases.ts';
 
 /** What {@link LocalGroups} needs besides what it gives to its copies. */
 export interface LocalGroupsOptions<Group> extends Omit<CopyContext<Group>, 'groups'>, GroupDatabaseDeps {
@@ -54,7 +54,7 @@ export class LocalGroups<Group> implements CopyStoreListener {
     for (const { group: number, label: text } of log.copies()) {
       const label: CopyLabel = JSON.parse(text);
       this.#add(number, label);
-      found.set(label.name, [...(found.get(label.name) ?? []), { number, isRestored: label.isRestored === true }]);
+      found.getOrInsert(label.name, []).push({ number, isRestored: label.isRestored === true });
     }
     for (const copy of this.copies.values()) this.databases.addHolder(copy);
     for (const [name, copies] of found) reconciler.post({ kind: 'found', name, copies });

@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
-import type { RpcDriver } from '../../election/rpc-driver.js';
-import { EnvironmentDriver, type StartedOptions } from '../../replica/environment.js';
-import type { PeerChannel, PeerChannelDriver } from '../../transport/peer-channel-driver.js';
+import { GraftError } from '../../base/errors.ts';
+import type { RpcDriver } from '../../election/rpc-driver.ts';
+import { EnvironmentDriver, type StartedOptions } from '../../replica/environment.ts';
+import type { PeerChannel, PeerChannelDriver } from '../../transport/peer-channel-driver.ts';
 
 /** A driver on which no replica starts. It only reveals the options, and so the machine, that the user's `start` has chosen. */
 export class MachineProbe extends EnvironmentDriver implements RpcDriver, PeerChannelDriver {

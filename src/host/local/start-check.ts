@@ -1,10 +1,10 @@
-import { GraftError, type GraftErrorCode } from '../../base/errors.js';
-import type { StartedOptions } from '../../replica/environment.js';
+import { GraftError, type GraftErrorCode } from '../../base/errors.ts';
+import type { StartedOptions } from '../../replica/environment.ts';
 import {
   isPersistent,
   type PersistentStateMachine,
-} from '../../replica/machine/persistent/persistent-state-machine.js';
-import type { GroupOptions, HostOptions } from '../options.js';
+} from '../../replica/machine/persistent/persistent-state-machine.ts';
+import type { GroupOptions, HostOptions } from '../options.ts';
 
 /**
  * The options on which the host's rules rely. With longer timings than the host's, for example, a group's lease would

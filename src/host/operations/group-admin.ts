@@ -1,19 +1,19 @@
-import { GraftError } from '../../base/errors.js';
-import type { JsonObject } from '../../base/json.js';
-import { describe, type NodeId, parseVoters } from '../../base/names.js';
-import { checkOptions, invalidOption } from '../../base/options.js';
-import type { AdminReply } from '../../election/rpc-driver.js';
-import type { AdministeredGroups } from '../../replica/admin.js';
-import { timePassed, within } from '../../runtime/timeouts.js';
-import type { DescribedMember, GroupDescription } from '../../transport/control/group-description.js';
-import type { Listing } from '../core/catalogue-records.js';
-import { unknownGroup } from '../core/catalogue-state.js';
-import { preferenceOrder } from '../core/preference-order.js';
-import { targetVoters } from '../core/target.js';
-import { assertOpen, type HostParts, lastingRefusal, settlingMs } from '../host-parts.js';
-import { MOVE_OPTIONS, parseGroupName } from '../options.js';
-import type { GroupCalls } from './group-calls.js';
-import { GroupWaits } from './group-waits.js';
+import { GraftError } from '../../base/errors.ts';
+import type { JsonObject } from '../../base/json.ts';
+import { describe, type NodeId, parseVoters } from '../../base/names.ts';
+import { checkOptions, invalidOption } from '../../base/options.ts';
+import type { AdminReply } from '../../election/rpc-driver.ts';
+import type { AdministeredGroups } from '../../replica/admin.ts';
+import { timePassed, within } from '../../runtime/timeouts.ts';
+import type { DescribedMember, GroupDescription } from '../../transport/control/group-description.ts';
+import type { Listing } from '../core/catalogue-records.ts';
+import { unknownGroup } from '../core/catalogue-state.ts';
+import { preferenceOrder } from '../core/preference-order.ts';
+import { targetVoters } from '../core/target.ts';
+import { assertOpen, type HostParts, lastingRefusal, settlingMs } from '../host-parts.ts';
+import { MOVE_OPTIONS, parseGroupName } from '../options.ts';
+import type { GroupCalls } from './group-calls.ts';
+import { GroupWaits } from './group-waits.ts';
 
 /** A list yields to the event loop after so many groups, so that it does not delay the host's beats. */
 const GROUPS_PER_PAGE = 200;

@@ -1,15 +1,15 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId } from '../../base/names.js';
-import { within } from '../../runtime/timeouts.js';
-import { warn } from '../../runtime/warnings.js';
-import type { WaitLimits } from '../catalogue/reconciler.js';
-import { awaitsRestore } from '../core/awaited-groups.js';
-import type { CheckedPlacement, Listing } from '../core/catalogue-records.js';
-import { unknownGroup } from '../core/catalogue-state.js';
-import { obstacleOf, placementRefusal, refillRefusal, stalledRefill, upgradeRefusal } from '../core/refusals.js';
-import { discardRefusal } from '../core/restore-refusals.js';
-import { footprintOf, HostRoom } from '../core/room.js';
-import { choiceOf } from '../core/target.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import { within } from '../../runtime/timeouts.ts';
+import { warn } from '../../runtime/warnings.ts';
+import type { WaitLimits } from '../catalogue/reconciler.ts';
+import { awaitsRestore } from '../core/awaited-groups.ts';
+import type { CheckedPlacement, Listing } from '../core/catalogue-records.ts';
+import { unknownGroup } from '../core/catalogue-state.ts';
+import { obstacleOf, placementRefusal, refillRefusal, stalledRefill, upgradeRefusal } from '../core/refusals.ts';
+import { discardRefusal } from '../core/restore-refusals.ts';
+import { footprintOf, HostRoom } from '../core/room.ts';
+import { choiceOf } from '../core/target.ts';
 import {
   assertOpen,
   closedDuring,
@@ -18,11 +18,11 @@ import {
   lastingRefusal,
   optionalWaitMs,
   settlingMs,
-} from '../host-parts.js';
-import { type GroupCopy, notReady } from '../local/group-copy.js';
-import { notHere } from '../local/local-groups.js';
-import { type MoveOptions, type OpenOptions, parsePlacement, type RemoveOptions } from '../options.js';
-import type { RemovalConfirmations } from './removal-confirmations.js';
+} from '../host-parts.ts';
+import { type GroupCopy, notReady } from '../local/group-copy.ts';
+import { notHere } from '../local/local-groups.ts';
+import { type MoveOptions, type OpenOptions, parsePlacement, type RemoveOptions } from '../options.ts';
+import type { RemovalConfirmations } from './removal-confirmations.ts';
 
 type GroupCallParts<Group> = HostParts<Group> & { readonly removals: RemovalConfirmations<Group> };
 

@@ -1,14 +1,14 @@
-import type { NodeId } from '../../base/names.js';
-import type { GroupWait } from '../../transport/control/group-description.js';
-import { isAtTarget } from '../catalogue/placement-census.js';
-import type { Listing } from '../core/catalogue-records.js';
-import { rankHosts } from '../core/choosing.js';
-import { acceptsMoves, canVote, conditionOf, hasWorkingQuorum, isDown, slowsQuorum } from '../core/condition.js';
-import type { ClusterState, HostFacts } from '../core/host-io.js';
-import { PlacementRules } from '../core/placement-rules.js';
-import { knownVoters } from '../core/refusals.js';
-import { HostRoom } from '../core/room.js';
-import { availableHosts, isReachable, silentAmong, type Target, targetOf, targetVoters } from '../core/target.js';
+import type { NodeId } from '../../base/names.ts';
+import type { GroupWait } from '../../transport/control/group-description.ts';
+import { isAtTarget } from '../catalogue/placement-census.ts';
+import type { Listing } from '../core/catalogue-records.ts';
+import { rankHosts } from '../core/choosing.ts';
+import { acceptsMoves, canVote, conditionOf, hasWorkingQuorum, isDown, slowsQuorum } from '../core/condition.ts';
+import type { ClusterState, HostFacts } from '../core/host-io.ts';
+import { PlacementRules } from '../core/placement-rules.ts';
+import { knownVoters } from '../core/refusals.ts';
+import { HostRoom } from '../core/room.ts';
+import { availableHosts, isReachable, silentAmong, type Target, targetOf, targetVoters } from '../core/target.ts';
 
 interface RepairTiming {
   readonly nowMs: number;

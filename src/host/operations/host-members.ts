@@ -1,21 +1,21 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId, parseNodeId } from '../../base/names.js';
-import { invalidOption } from '../../base/options.js';
-import type { ReplicaMember } from '../../base/states.js';
-import { planChange } from '../../replica/core/membership/plan-change.js';
-import { MAX_MEMBERS, rosterOf } from '../../replica/core/membership/roster.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type NodeId, parseNodeId } from '../../base/names.ts';
+import { invalidOption } from '../../base/options.ts';
+import type { ReplicaMember } from '../../base/states.ts';
+import { planChange } from '../../replica/core/membership/plan-change.ts';
+import { MAX_MEMBERS, rosterOf } from '../../replica/core/membership/roster.ts';
 import {
   type AddMemberOptions,
   memberChangeError,
   type ReplicaMembers,
   type UpdateMemberOptions,
-} from '../../replica/requests/members.js';
-import type { Waiting } from '../../runtime/timeouts.js';
-import { warn } from '../../runtime/warnings.js';
-import { nameSome } from '../core/catalogue-state.js';
-import { obstacleOf, removalRefusal } from '../core/refusals.js';
-import { groupsInTheWay } from '../core/removal-rules.js';
-import { closedDuring, confirmReachability, type HostParts, lastingRefusal } from '../host-parts.js';
+} from '../../replica/requests/members.ts';
+import type { Waiting } from '../../runtime/timeouts.ts';
+import { warn } from '../../runtime/warnings.ts';
+import { nameSome } from '../core/catalogue-state.ts';
+import { obstacleOf, removalRefusal } from '../core/refusals.ts';
+import { groupsInTheWay } from '../core/removal-rules.ts';
+import { closedDuring, confirmReachability, type HostParts, lastingRefusal } from '../host-parts.ts';
 
 /**
  * The hosts of a cluster. They are the members of the catalogue, except that a removal only marks the host as retiring, and

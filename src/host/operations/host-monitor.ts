@@ -1,20 +1,20 @@
-import { type Footprint, type HostVitals, type SizedGroup, UNLIMITED_BYTES } from '../../base/host-vitals.js';
-import type { Incarnation } from '../../base/messages.js';
-import { describe, type GroupNumber, type NodeId } from '../../base/names.js';
-import { SHORTAGE } from '../../replica/core/replication/disk-budget.js';
-import type { SpaceDemand } from '../../replica/limits/database-space.js';
-import { warn } from '../../runtime/warnings.js';
-import type { HostLimits } from '../capacity/host-limits.js';
-import { reportedVoters } from '../core/catalogue-records.js';
-import { DISK_TIMEOUT_MS, faultOf, preventsVoting, type Symptoms } from '../core/condition.js';
-import { CopyDiagnosis, type CopySymptoms, stuckAmong } from '../core/copy-diagnosis.js';
-import type { Beat } from '../core/covers/messages.js';
-import type { Readiness } from '../core/readiness.js';
-import { footprintOf, NO_FOOTPRINT, roomAfter, subtract, summarizeSizes } from '../core/room.js';
-import type { HostParts } from '../host-parts.js';
-import type { VitalsExchange } from '../links/host-links.js';
-import type { GroupCopy } from '../local/group-copy.js';
-import type { SharedLog } from '../storage/host-storage.js';
+import { type Footprint, type HostVitals, type SizedGroup, UNLIMITED_BYTES } from '../../base/host-vitals.ts';
+import type { Incarnation } from '../../base/messages.ts';
+import { describe, type GroupNumber, type NodeId } from '../../base/names.ts';
+import { SHORTAGE } from '../../replica/core/replication/disk-budget.ts';
+import type { SpaceDemand } from '../../replica/limits/database-space.ts';
+import { warn } from '../../runtime/warnings.ts';
+import type { HostLimits } from '../capacity/host-limits.ts';
+import { reportedVoters } from '../core/catalogue-records.ts';
+import { DISK_TIMEOUT_MS, faultOf, preventsVoting, type Symptoms } from '../core/condition.ts';
+import { CopyDiagnosis, type CopySymptoms, stuckAmong } from '../core/copy-diagnosis.ts';
+import type { Beat } from '../core/covers/messages.ts';
+import type { Readiness } from '../core/readiness.ts';
+import { footprintOf, NO_FOOTPRINT, roomAfter, subtract, summarizeSizes } from '../core/room.ts';
+import type { HostParts } from '../host-parts.ts';
+import type { VitalsExchange } from '../links/host-links.ts';
+import type { GroupCopy } from '../local/group-copy.ts';
+import type { SharedLog } from '../storage/host-storage.ts';
 
 interface MonitoredHost extends HostParts<unknown> {
   readonly log: SharedLog;

@@ -1,18 +1,18 @@
-import { GraftError } from '../../base/errors.js';
+import { GraftError } from '../../base/errors.ts';
 import {
   GROUP_PROBLEMS,
   type GroupProblem,
   type GroupsStatus,
   MAX_NAMED_GROUPS,
   type UnhealthyGroup,
-} from '../../base/states.js';
-import type { PlacementCensus } from '../catalogue/placement-census.js';
-import type { Listing } from '../core/catalogue-records.js';
-import { isDown } from '../core/condition.js';
-import type { HostFacts } from '../core/host-io.js';
-import { knownVoters } from '../core/refusals.js';
-import { isReachable, isUnderReplicated, votersAmong } from '../core/target.js';
-import type { GroupCopy } from '../local/group-copy.js';
+} from '../../base/states.ts';
+import type { PlacementCensus } from '../catalogue/placement-census.ts';
+import type { Listing } from '../core/catalogue-records.ts';
+import { isDown } from '../core/condition.ts';
+import type { HostFacts } from '../core/host-io.ts';
+import { knownVoters } from '../core/refusals.ts';
+import { isReachable, isUnderReplicated, votersAmong } from '../core/target.ts';
+import type { GroupCopy } from '../local/group-copy.ts';
 
 /** Counts a host's copies, and names the unhealthy groups. */
 export function summarizeGroups(

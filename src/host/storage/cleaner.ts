@@ -1,4 +1,4 @@
-import type { GroupNumber } from '../../base/names.js';
+import type { GroupNumber } from '../../base/names.ts';
 import {
   type CleaningPlan,
   type CleaningState,
@@ -7,16 +7,16 @@ import {
   isOversized,
   type LogSizes,
   planCleaning,
-} from '../../replica/core/replication/cleaning.js';
-import type { LogIndex, LogRecord } from '../../replica/core/replication/log.js';
-import { logFailure } from '../../storage/files/file-system.js';
-import type { Copy, PlacedEntries } from './copy.js';
-import type { CopySnapshots } from './copy-snapshots.js';
-import type { HostStoragePorts } from './host-storage.js';
-import type { OpenLog } from './open-log.js';
-import { entriesAt, type LoadedBytes } from './record-reader.js';
-import { type Change, sizeOf } from './records.js';
-import type { AddressedSegment } from './shared-index.js';
+} from '../../replica/core/replication/cleaning.ts';
+import type { LogIndex, LogRecord } from '../../replica/core/replication/log.ts';
+import { logFailure } from '../../storage/files/file-system.ts';
+import type { Copy, PlacedEntries } from './copy.ts';
+import type { CopySnapshots } from './copy-snapshots.ts';
+import type { HostStoragePorts } from './host-storage.ts';
+import type { OpenLog } from './open-log.ts';
+import { entriesAt, type LoadedBytes } from './record-reader.ts';
+import { type Change, sizeOf } from './records.ts';
+import type { AddressedSegment } from './shared-index.ts';
 
 /** The thresholds of cleaning, in bytes. */
 export interface CleaningLimits {

@@ -1,12 +1,12 @@
 import { join } from 'node:path';
-import type { GroupNumber } from '../../base/names.js';
-import type { CopySize } from '../../replica/core/replication/cleaning.js';
-import type { LogIndex, LogPosition } from '../../replica/core/replication/log.js';
-import type { SnapshotWriter } from '../../replica/storage/log-storage.js';
-import { type SnapshotDirectory, SnapshotFiles } from '../../replica/storage/snapshot-files.js';
-import type { LogFileHandle } from '../../storage/files/file-system.js';
-import { BATCH_BLOCK_BYTES, blocksOf } from '../../storage/wal/batch-file.js';
-import type { Copy } from './copy.js';
+import type { GroupNumber } from '../../base/names.ts';
+import type { CopySize } from '../../replica/core/replication/cleaning.ts';
+import type { LogIndex, LogPosition } from '../../replica/core/replication/log.ts';
+import type { SnapshotWriter } from '../../replica/storage/log-storage.ts';
+import { type SnapshotDirectory, SnapshotFiles } from '../../replica/storage/snapshot-files.ts';
+import type { LogFileHandle } from '../../storage/files/file-system.ts';
+import { BATCH_BLOCK_BYTES, blocksOf } from '../../storage/wal/batch-file.ts';
+import type { Copy } from './copy.ts';
 
 /** Identifies a copy for all time. A later copy of the same group has another generation. */
 export interface CopyKey {
@@ -61,7 +61,7 @@ export class CopySnapshots {
     this.#log = log;
     this.#directory = directory;
     for (const { name, generation } of names.flatMap((each) => parseCopyFile(each) ?? [])) {
-      this.#found.set(generation, [...(this.#found.get(generation) ?? []), name]);
+      this.#found.getOrInsert(generation, []).push(name);
     }
   }
 

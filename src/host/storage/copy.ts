@@ -1,5 +1,5 @@
-import { hardStateOf, type LogIndex } from '../../replica/core/replication/log.js';
-import type { Change, CopyState } from './records.js';
+import { hardStateOf, type LogIndex } from '../../replica/core/replication/log.ts';
+import type { Change, CopyState } from './records.ts';
 
 /** Where the bytes of a change are. */
 export interface RecordPlace {

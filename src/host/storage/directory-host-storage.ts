@@ -1,23 +1,23 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { GraftError } from '../../base/errors.js';
+import { GraftError } from '../../base/errors.ts';
 import {
   DEFAULT_SEGMENT_BYTES,
   type DirectoryLogStorageOptions,
   LOCKED_NAME,
   openLocked,
   parseDirectory,
-} from '../../replica/storage/directory-log-storage.js';
-import type { LogOwner } from '../../replica/storage/log-storage.js';
-import { readSegments } from '../../replica/storage/read-segments.js';
-import { directFileSystem } from '../../storage/files/direct-file-system.js';
-import { logFailure } from '../../storage/files/file-system.js';
-import { FoundingMarkFile } from '../../storage/files/founding-mark.js';
-import { nodeFileSystem } from '../../storage/files/node-file-system.js';
-import { FileLock } from '../../storage/lock/lock.js';
-import type { CleaningLimits } from './cleaner.js';
-import type { HostStorage, HostStoragePorts, SharedLog } from './host-storage.js';
-import { SegmentedSharedLog } from './shared-log.js';
+} from '../../replica/storage/directory-log-storage.ts';
+import type { LogOwner } from '../../replica/storage/log-storage.ts';
+import { readSegments } from '../../replica/storage/read-segments.ts';
+import { directFileSystem } from '../../storage/files/direct-file-system.ts';
+import { logFailure } from '../../storage/files/file-system.ts';
+import { FoundingMarkFile } from '../../storage/files/founding-mark.ts';
+import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
+import { FileLock } from '../../storage/lock/lock.ts';
+import type { CleaningLimits } from './cleaner.ts';
+import type { HostStorage, HostStoragePorts, SharedLog } from './host-storage.ts';
+import { SegmentedSharedLog } from './shared-log.ts';
 
 /** Options of {@link DirectoryHostStorage}. */
 export interface DirectoryHostStorageOptions extends Omit<DirectoryLogStorageOptions, 'keepSnapshots'> {

@@ -1,6 +1,6 @@
-import { GraftError } from '../../base/errors.js';
-import type { GroupNumber } from '../../base/names.js';
-import type { SeatList } from '../../replica/core/membership/seats.js';
+import { GraftError } from '../../base/errors.ts';
+import type { GroupNumber } from '../../base/names.ts';
+import type { SeatList } from '../../replica/core/membership/seats.ts';
 import type {
   HardState,
   LogEntry,
@@ -8,8 +8,8 @@ import type {
   LogPosition,
   LogRecord,
   LogSnapshot,
-} from '../../replica/core/replication/log.js';
-import { indexAfter } from '../../replica/storage/entry-places.js';
+} from '../../replica/core/replication/log.ts';
+import { indexAfter } from '../../replica/storage/entry-places.ts';
 import type {
   LogPorts,
   SnapshotPlace,
@@ -17,11 +17,11 @@ import type {
   SnapshotStreams,
   SnapshotWriter,
   StoredLog,
-} from '../../replica/storage/log-storage.js';
-import { readWholeSnapshot, writeSnapshot } from '../../replica/storage/snapshot-streams.js';
-import type { Copy } from './copy.js';
-import type { CopyKey, CopySnapshots } from './copy-snapshots.js';
-import type { OpenLog } from './open-log.js';
+} from '../../replica/storage/log-storage.ts';
+import { readWholeSnapshot, writeSnapshot } from '../../replica/storage/snapshot-streams.ts';
+import type { Copy } from './copy.ts';
+import type { CopyKey, CopySnapshots } from './copy-snapshots.ts';
+import type { OpenLog } from './open-log.ts';
 
 export interface GroupViewDeps {
   readonly group: GroupNumber;

@@ -1,10 +1,10 @@
-import type { GraftError } from '../../base/errors.js';
-import type { GroupNumber } from '../../base/names.js';
-import type { SeatList } from '../../replica/core/membership/seats.js';
-import type { LogRecord } from '../../replica/core/replication/log.js';
-import type { LogStorage } from '../../replica/storage/log-storage.js';
-import type { FoundingMark } from '../../storage/files/founding-mark.js';
-import type { SharedVolume } from './shared-volume.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { GroupNumber } from '../../base/names.ts';
+import type { SeatList } from '../../replica/core/membership/seats.ts';
+import type { LogRecord } from '../../replica/core/replication/log.ts';
+import type { LogStorage } from '../../replica/storage/log-storage.ts';
+import type { FoundingMark } from '../../storage/files/founding-mark.ts';
+import type { SharedVolume } from './shared-volume.ts';
 
 // All groups of a host share one write-ahead log (rules G9 and G10). Each change to a group is one entry of a
 // `SegmentedLog`, so one sync serves all groups. Read on in this order:

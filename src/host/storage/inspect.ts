@@ -1,15 +1,15 @@
-import { GraftError } from '../../base/errors.js';
-import type { GroupNumber } from '../../base/names.js';
-import { diagnose, diagnosisOf } from '../../base/remedies.js';
-import { isUnfinishedRestore } from '../../replica/core/raft/recovery.js';
-import type { Segment } from '../../replica/storage/log-directory.js';
-import type { LogOwner } from '../../replica/storage/log-storage.js';
-import { isCorruption, readSegments } from '../../replica/storage/read-segments.js';
-import { announce } from '../../replica/storage/segment-replay.js';
-import { readSnapshotPlaces } from '../../replica/storage/snapshot-files.js';
-import type { SegmentFileSystem } from '../../storage/files/file-system.js';
-import { parseCopyFile, prefixOf } from './copy-snapshots.js';
-import { SharedIndex } from './shared-index.js';
+import { GraftError } from '../../base/errors.ts';
+import type { GroupNumber } from '../../base/names.ts';
+import { diagnose, diagnosisOf } from '../../base/remedies.ts';
+import { isUnfinishedRestore } from '../../replica/core/raft/recovery.ts';
+import type { Segment } from '../../replica/storage/log-directory.ts';
+import type { LogOwner } from '../../replica/storage/log-storage.ts';
+import { isCorruption, readSegments } from '../../replica/storage/read-segments.ts';
+import { announce } from '../../replica/storage/segment-replay.ts';
+import { readSnapshotPlaces } from '../../replica/storage/snapshot-files.ts';
+import type { SegmentFileSystem } from '../../storage/files/file-system.ts';
+import { parseCopyFile, prefixOf } from './copy-snapshots.ts';
+import { SharedIndex } from './shared-index.ts';
 
 /** The content of a host's directory, in summary. */
 export interface HostInspection {

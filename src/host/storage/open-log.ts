@@ -1,15 +1,15 @@
-import { GraftError } from '../../base/errors.js';
-import type { GroupNumber } from '../../base/names.js';
-import type { LogIndex, LogRecord } from '../../replica/core/replication/log.js';
-import { DurableMarker } from '../../replica/storage/durable-marker.js';
-import { SHORT_SHARE } from '../../replica/storage/segment-files.js';
-import { SegmentedLog, type SegmentedLogOptions } from '../../replica/storage/segmented-log.js';
-import { ReusedMemory } from '../../storage/files/reused-memory.js';
-import { BATCH_BLOCK_BYTES } from '../../storage/wal/batch-file.js';
-import { BLANK, stateAfter } from './copy.js';
-import { RecordReader } from './record-reader.js';
-import { type Change, type CopyState, encodeChanges, sizeOf } from './records.js';
-import { type AddressedSegment, type Evidence, SharedIndex } from './shared-index.js';
+import { GraftError } from '../../base/errors.ts';
+import type { GroupNumber } from '../../base/names.ts';
+import type { LogIndex, LogRecord } from '../../replica/core/replication/log.ts';
+import { DurableMarker } from '../../replica/storage/durable-marker.ts';
+import { SHORT_SHARE } from '../../replica/storage/segment-files.ts';
+import { SegmentedLog, type SegmentedLogOptions } from '../../replica/storage/segmented-log.ts';
+import { ReusedMemory } from '../../storage/files/reused-memory.ts';
+import { BATCH_BLOCK_BYTES } from '../../storage/wal/batch-file.ts';
+import { BLANK, stateAfter } from './copy.ts';
+import { RecordReader } from './record-reader.ts';
+import { type Change, type CopyState, encodeChanges, sizeOf } from './records.ts';
+import { type AddressedSegment, type Evidence, SharedIndex } from './shared-index.ts';
 
 export interface OpenLogOptions
   extends Omit<SegmentedLogOptions, 'release' | 'shared' | 'keepSnapshots' | 'maxSpares'> {

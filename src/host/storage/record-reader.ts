@@ -1,11 +1,11 @@
 import { crc32 } from 'node:zlib';
-import type { LogEntry } from '../../replica/core/replication/log.js';
-import { entriesIn } from '../../replica/storage/entry-places.js';
-import { corruptSegment } from '../../replica/storage/segment-replay.js';
-import { logFailure, type SegmentFileSystem } from '../../storage/files/file-system.js';
-import type { PlacedEntries } from './copy.js';
-import { decodeChange } from './records.js';
-import type { AddressedSegment, SharedIndex } from './shared-index.js';
+import type { LogEntry } from '../../replica/core/replication/log.ts';
+import { entriesIn } from '../../replica/storage/entry-places.ts';
+import { corruptSegment } from '../../replica/storage/segment-replay.ts';
+import { logFailure, type SegmentFileSystem } from '../../storage/files/file-system.ts';
+import type { PlacedEntries } from './copy.ts';
+import { decodeChange } from './records.ts';
+import type { AddressedSegment, SharedIndex } from './shared-index.ts';
 
 /** Reading this many unwanted bytes is cheaper than another trip through the thread pool. */
 const MAX_GAP_BYTES = 32 * 1024;

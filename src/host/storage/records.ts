@@ -1,11 +1,11 @@
-import type { GroupNumber } from '../../base/names.js';
-import type { SeatList } from '../../replica/core/membership/seats.js';
-import type { HardState, LogIndex, LogRecord } from '../../replica/core/replication/log.js';
-import { fromWire, toWire } from '../../replica/storage/records.js';
-import { fromWireList, toWireList } from '../../replica/wire/codec.js';
-import * as wire from '../../replica/wire/replica.pb.js';
-import type { ReusedMemory } from '../../storage/files/reused-memory.js';
-import { readPayload, WireWriter } from '../../wire/protobuf.js';
+import type { GroupNumber } from '../../base/names.ts';
+import type { SeatList } from '../../replica/core/membership/seats.ts';
+import type { HardState, LogIndex, LogRecord } from '../../replica/core/replication/log.ts';
+import { fromWire, toWire } from '../../replica/storage/records.ts';
+import { fromWireList, toWireList } from '../../replica/wire/codec.ts';
+import * as wire from '../../replica/wire/replica.pb.ts';
+import type { ReusedMemory } from '../../storage/files/reused-memory.ts';
+import { readPayload, WireWriter } from '../../wire/protobuf.ts';
 
 const WHAT = 'record of a shared log';
 /** Generous for the fields of a record. The writer grows its buffer if a configuration needs more. */

@@ -1,13 +1,13 @@
 import { crc32 } from 'node:zlib';
-import { causeText, GraftError } from '../../base/errors.js';
-import type { GroupNumber } from '../../base/names.js';
-import { diagnose } from '../../base/remedies.js';
-import type { LogEntry, LogIndex } from '../../replica/core/replication/log.js';
-import { markedIndex } from '../../replica/storage/durable-marker.js';
-import type { EntryObserver } from '../../replica/storage/log-directory.js';
-import { Copy } from './copy.js';
-import { type CopyFile, parseCopyFile } from './copy-snapshots.js';
-import { type Change, decodeChange, STATE_BYTES } from './records.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import type { GroupNumber } from '../../base/names.ts';
+import { diagnose } from '../../base/remedies.ts';
+import type { LogEntry, LogIndex } from '../../replica/core/replication/log.ts';
+import { markedIndex } from '../../replica/storage/durable-marker.ts';
+import type { EntryObserver } from '../../replica/storage/log-directory.ts';
+import { Copy } from './copy.ts';
+import { type CopyFile, parseCopyFile } from './copy-snapshots.ts';
+import { type Change, decodeChange, STATE_BYTES } from './records.ts';
 
 /** A segment that has entries, and the addresses of its bytes. */
 export interface AddressedSegment {

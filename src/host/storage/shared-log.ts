@@ -1,17 +1,17 @@
-import { GraftError } from '../../base/errors.js';
-import type { GroupNumber } from '../../base/names.js';
-import type { SeatList } from '../../replica/core/membership/seats.js';
-import { indexAfter } from '../../replica/storage/entry-places.js';
-import type { LogPorts, LogStorage, StoredLog } from '../../replica/storage/log-storage.js';
-import { logFailure } from '../../storage/files/file-system.js';
-import { Cleaner, type CleaningLimits, DEFAULT_CLEANING, RETRY_MS } from './cleaner.js';
-import { BLANK } from './copy.js';
-import { type CopyKey, CopySnapshots } from './copy-snapshots.js';
-import { GroupView } from './group-view.js';
-import type { HostStoragePorts, NewCopy, SharedLog } from './host-storage.js';
-import { OpenLog, type OpenLogOptions } from './open-log.js';
-import type { Evidence } from './shared-index.js';
-import { SharedVolume } from './shared-volume.js';
+import { GraftError } from '../../base/errors.ts';
+import type { GroupNumber } from '../../base/names.ts';
+import type { SeatList } from '../../replica/core/membership/seats.ts';
+import { indexAfter } from '../../replica/storage/entry-places.ts';
+import type { LogPorts, LogStorage, StoredLog } from '../../replica/storage/log-storage.ts';
+import { logFailure } from '../../storage/files/file-system.ts';
+import { Cleaner, type CleaningLimits, DEFAULT_CLEANING, RETRY_MS } from './cleaner.ts';
+import { BLANK } from './copy.ts';
+import { type CopyKey, CopySnapshots } from './copy-snapshots.ts';
+import { GroupView } from './group-view.ts';
+import type { HostStoragePorts, NewCopy, SharedLog } from './host-storage.ts';
+import { OpenLog, type OpenLogOptions } from './open-log.ts';
+import type { Evidence } from './shared-index.ts';
+import { SharedVolume } from './shared-volume.ts';
 
 /** The arguments of {@link SegmentedSharedLog.open}. */
 export interface SharedLogOptions extends Omit<OpenLogOptions, 'maxSpares'> {

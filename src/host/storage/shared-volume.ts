@@ -1,6 +1,6 @@
-import type { SharedDiskReading } from '../../replica/core/replication/disk-budget.js';
-import type { CopySnapshots, GroupSize } from './copy-snapshots.js';
-import type { OpenLog, OpenLogOptions } from './open-log.js';
+import type { SharedDiskReading } from '../../replica/core/replication/disk-budget.ts';
+import type { CopySnapshots, GroupSize } from './copy-snapshots.ts';
+import type { OpenLog, OpenLogOptions } from './open-log.ts';
 
 export interface SharedVolumeDeps extends Pick<OpenLogOptions, 'fs' | 'directory' | 'segmentBytes'> {
   readonly log: OpenLog;

@@ -1,9 +1,9 @@
 // Encodes and decodes the bundles between hosts (docs/internals/groups.md, rule G4, bundles).
-import type { GroupNumber, NodeId } from '../../base/names.js';
-import { refuse } from '../../wire/fields.js';
-import { readPayload, WireWriter } from '../../wire/protobuf.js';
-import { type Beat, type BeatAnswer, MAX_NOTICES } from '../core/covers/messages.js';
-import * as wire from './host.pb.js';
+import type { GroupNumber, NodeId } from '../../base/names.ts';
+import { refuse } from '../../wire/fields.ts';
+import { readPayload, WireWriter } from '../../wire/protobuf.ts';
+import { type Beat, type BeatAnswer, MAX_NOTICES } from '../core/covers/messages.ts';
+import * as wire from './host.pb.ts';
 
 export interface GroupFrame {
   readonly group: GroupNumber;

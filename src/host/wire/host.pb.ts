@@ -1,6 +1,6 @@
 // Generated from proto/host.proto by `npm run generate`. Do not edit.
-import { readEnum, readId, readInteger, readPositive, refuse } from '../../wire/fields.js';
-import type { WireInteger, WireReader, WireWriter } from '../../wire/protobuf.js';
+import { readEnum, readId, readInteger, readPositive, refuse } from '../../wire/fields.ts';
+import type { WireInteger, WireReader, WireWriter } from '../../wire/protobuf.ts';
 
 export const SESSION_STEPS = ['request', 'answer', 'notRun', 'unknown', 'running', 'closing', 'release'] as const;
 

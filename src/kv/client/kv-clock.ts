@@ -2,7 +2,7 @@
 // still. A call that waited for one would hang, and so would every later call that joins its batch.
 import { performance } from 'node:perf_hooks';
 import * as timers from 'node:timers';
-import type { Clock, Timer } from '../../runtime/clock.js';
+import type { Clock, Timer } from '../../runtime/clock.ts';
 
 type TimerFunctions = Pick<typeof timers, 'setTimeout' | 'clearTimeout' | 'setImmediate' | 'clearImmediate'>;
 

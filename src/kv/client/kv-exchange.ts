@@ -1,8 +1,8 @@
-import { fieldsOf, type JsonObject, parseJsonObject, tryParseJson } from '../../base/json.js';
-import { Cancellation, type StopSignal } from '../../runtime/timeouts.js';
-import { KvFailure, responseFailure, silenceFailure } from '../protocol/kv-protocol.js';
-import { kvClock } from './kv-clock.js';
-import { connectionFailure, type KvHttpRequest, type KvHttpResponse, type KvTransport } from './kv-transport.js';
+import { fieldsOf, type JsonObject, parseJsonObject, tryParseJson } from '../../base/json.ts';
+import { Cancellation, type StopSignal } from '../../runtime/timeouts.ts';
+import { KvFailure, responseFailure, silenceFailure } from '../protocol/kv-protocol.ts';
+import { kvClock } from './kv-clock.ts';
+import { connectionFailure, type KvHttpRequest, type KvHttpResponse, type KvTransport } from './kv-transport.ts';
 
 /** The limit of a body that is read as a whole, and of one line of a stream. */
 const MAX_TEXT_BYTES = 64 * 1_048_576;

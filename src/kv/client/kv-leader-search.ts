@@ -1,4 +1,4 @@
-import type { KvEndpoint } from './kv-endpoint.js';
+import type { KvEndpoint } from './kv-endpoint.ts';
 
 /** Also the timeout of a probe, so that searches do not pile up. */
 const SEARCH_EVERY_MS = 1_000;

@@ -1,4 +1,4 @@
-import { onAbort, type StopSignal } from '../../runtime/timeouts.js';
+import { onAbort, type StopSignal } from '../../runtime/timeouts.ts';
 
 /**
  * Each request takes a connection. Without a limit, one `Promise.all` would exhaust the file descriptors, and a node drops

@@ -1,10 +1,10 @@
 import type { SecureContext } from 'node:tls';
-import { GraftError } from '../../base/errors.js';
-import { isRecord } from '../../base/json.js';
-import { checkOptions, type OptionGroup } from '../../base/options.js';
-import { checkTlsStrictly, readPem, TLS_PARTS } from '../../transport/credential-files.js';
-import { type HttpTlsOptions, TLS_GROUP } from '../../transport/peers/credentials.js';
-import { OwnCertificate } from '../../transport/peers/tls-warnings.js';
+import { GraftError } from '../../base/errors.ts';
+import { isRecord } from '../../base/json.ts';
+import { checkOptions, type OptionGroup } from '../../base/options.ts';
+import { checkTlsStrictly, readPem, TLS_PARTS } from '../../transport/credential-files.ts';
+import { type HttpTlsOptions, TLS_GROUP } from '../../transport/peers/credentials.ts';
+import { OwnCertificate } from '../../transport/peers/tls-warnings.ts';
 
 export type KvTlsOptions = Omit<HttpTlsOptions, 'names' | 'members'>;
 

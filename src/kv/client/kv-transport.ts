@@ -1,14 +1,14 @@
 import type { Agent, ClientRequest } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type SecureContext, TLSSocket } from 'node:tls';
-import { causeText, directCause, fullCauseText, isError } from '../../base/errors.js';
-import { isRecord } from '../../base/json.js';
-import { type Cancellation, onAbort } from '../../runtime/timeouts.js';
-import { NameResolver } from '../../transport/name-resolver.js';
-import { nodeHttp, nodeHttps } from '../../transport/node-http.js';
-import { endpointOf } from '../../transport/peers/addresses.js';
-import { KvFailure } from '../protocol/kv-protocol.js';
-import type { KvTls } from './kv-tls.js';
+import { causeText, directCause, fullCauseText, isError } from '../../base/errors.ts';
+import { isRecord } from '../../base/json.ts';
+import { type Cancellation, onAbort } from '../../runtime/timeouts.ts';
+import { NameResolver } from '../../transport/name-resolver.ts';
+import { nodeHttp, nodeHttps } from '../../transport/node-http.ts';
+import { endpointOf } from '../../transport/peers/addresses.ts';
+import { KvFailure } from '../protocol/kv-protocol.ts';
+import type { KvTls } from './kv-tls.ts';
 
 export interface KvHttpRequest {
   /** Absent for a read. */

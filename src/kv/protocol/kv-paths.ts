@@ -1,9 +1,7 @@
 // How keys are written in URLs.
-import { invalidOption } from '../../base/options.js';
-import { checkKey } from '../../map/calls/map-calls.js';
-import { MAX_KEY_BYTES } from './kv-protocol.js';
-
-export const LONE_SURROGATE = /\p{Surrogate}/u;
+import { invalidOption } from '../../base/options.ts';
+import { checkKey } from '../../map/calls/map-calls.ts';
+import { MAX_KEY_BYTES } from './kv-protocol.ts';
 
 /** `fetch` removes these from a path, even if they are percent-encoded. They travel in a query or a body instead. */
 export function isDotSegment(key: string): boolean {
@@ -27,6 +25,6 @@ export function keyPath(key: string): string {
 }
 
 export function percentEncode(name: string, text: string): string {
-  if (LONE_SURROGATE.test(text)) throw invalidOption(name, text, 'give valid Unicode');
+  if (!text.isWellFormed()) throw invalidOption(name, text, 'give valid Unicode');
   return encodeURIComponent(text);
 }

@@ -1,5 +1,5 @@
 // What the client knows of the HTTP API of `graft kv` (docs/reference/kv.openapi.yaml): its limits, lines and errors.
-import { GraftError, type GraftErrorCode } from '../../base/errors.js';
+import { GraftError, type GraftErrorCode } from '../../base/errors.ts';
 import {
   arrayOf,
   INVALID,
@@ -9,10 +9,10 @@ import {
   matching,
   numberWhere,
   objectWith,
-} from '../../base/json.js';
-import { describe } from '../../base/names.js';
-import { printable } from '../../base/printable.js';
-import { type KeyVersion, MAP_LIMITS, type MapChanges, type MapEntry } from '../../map/calls/map-calls.js';
+} from '../../base/json.ts';
+import { describe } from '../../base/names.ts';
+import { printable } from '../../base/printable.ts';
+import { type KeyVersion, MAP_LIMITS, type MapChanges, type MapEntry } from '../../map/calls/map-calls.ts';
 
 export const MAX_KEY_BYTES = 1_024;
 /** JSON escaping can turn one byte into six. Even then a value fits into a message of 1 MiB. */

@@ -1,8 +1,8 @@
 // The bytes that all clients of a node together hold in its memory, in each direction.
 import type { ServerResponse } from 'node:http';
-import { TimeLimit } from '../../runtime/timeouts.js';
-import { nodeBusy } from './kv-error.js';
-import type { KvLimits } from './kv-limits.js';
+import { TimeLimit } from '../../runtime/timeouts.ts';
+import { nodeBusy } from './kv-error.ts';
+import type { KvLimits } from './kv-limits.ts';
 
 /** What a Buffer costs besides its content. A body may arrive one byte at a time. */
 const PART_BYTES = 128;

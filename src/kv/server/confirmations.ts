@@ -1,6 +1,6 @@
-import type { MapStore } from '../../map/map-store.js';
-import { pause } from '../../runtime/timeouts.js';
-import { KvError } from './kv-error.js';
+import type { MapStore } from '../../map/map-store.ts';
+import { pause } from '../../runtime/timeouts.ts';
+import { KvError } from './kv-error.ts';
 
 /** The most reads in one interval, however many watchers there are. */
 const MAX_COHORTS = 50;
@@ -33,8 +33,10 @@ export class Confirmations {
   /** Returns a function that removes the watcher. */
   add(watcher: ConfirmedWatcher): () => void {
     const phase = Math.floor((MAX_COHORTS * performance.now()) / this.#everyMs) % MAX_COHORTS;
-    const cohort = this.#cohorts.get(phase) ?? { watchers: new Set(), ended: new AbortController() };
-    this.#cohorts.set(phase, cohort);
+    const cohort = this.#cohorts.getOrInsertComputed(phase, () => ({
+      watchers: new Set(),
+      ended: new AbortController(),
+    }));
     if (cohort.watchers.add(watcher).size === 1) void this.#keepConfirming(cohort);
     return () => {
       cohort.watchers.delete(watcher);

@@ -1,11 +1,11 @@
 import type { Server } from 'node:https';
 import type { Socket } from 'node:net';
-import { TimeLimit } from '../../runtime/timeouts.js';
-import { endWithError, type ServerFactory } from '../../transport/http/listener.js';
-import { nodeHttps } from '../../transport/node-http.js';
-import { CredentialWatch } from '../../transport/peers/credentials.js';
-import type { ClientTrust } from './client-trust.js';
-import type { ServedCertificate } from './served-certificate.js';
+import { TimeLimit } from '../../runtime/timeouts.ts';
+import { endWithError, type ServerFactory } from '../../transport/http/listener.ts';
+import { nodeHttps } from '../../transport/node-http.ts';
+import { CredentialWatch } from '../../transport/peers/credentials.ts';
+import type { ClientTrust } from './client-trust.ts';
+import type { ServedCertificate } from './served-certificate.ts';
 
 /** For a connection's first byte, and again for its handshake. */
 const HANDSHAKE_TIMEOUT_MS = 5_000;

@@ -1,4 +1,4 @@
-import type { ChangeHistory } from '../../map/change-history.js';
+import type { ChangeHistory } from '../../map/change-history.ts';
 
 export interface IdleWatcher {
   readonly prefixes: readonly string[];
@@ -24,9 +24,8 @@ export class IdleWatchers {
     this.#version = this.#history.version;
     this.#all.add(watcher);
     for (const prefix of watcher.prefixes) {
-      const byPrefix = this.#index.get(prefix.length) ?? new Map<string, Set<IdleWatcher>>();
-      byPrefix.set(prefix, (byPrefix.get(prefix) ?? new Set<IdleWatcher>()).add(watcher));
-      this.#index.set(prefix.length, byPrefix);
+      const byPrefix = this.#index.getOrInsertComputed(prefix.length, () => new Map());
+      byPrefix.getOrInsertComputed(prefix, () => new Set()).add(watcher);
     }
   }
 

@@ -1,15 +1,15 @@
 // A batch is a list of independent calls in one request. Each is parsed into the request that it stands for, and is carried out
 // by the same code. Its result is a line of the response, which is sent as soon as it is known.
 import type { ServerResponse } from 'node:http';
-import type { MapStore } from '../../map/map-store.js';
-import { MAX_BATCH_VALUE_LENGTH } from '../protocol/kv-protocol.js';
-import { badRequest, KvError } from './kv-error.js';
-import { NO_PRECONDITIONS } from './kv-preconditions.js';
-import type { KvBatchCall, KvBatchRequest } from './kv-request.js';
-import { setStoreHeaders } from './kv-response.js';
-import { type KvCapacity, STREAM_HEADERS } from './kv-streams.js';
-import { readFields, readKey, readTransaction, readWrite, readWriteId } from './kv-transaction.js';
-import { lineOf } from './line-writer.js';
+import type { MapStore } from '../../map/map-store.ts';
+import { MAX_BATCH_VALUE_LENGTH } from '../protocol/kv-protocol.ts';
+import { badRequest, KvError } from './kv-error.ts';
+import { NO_PRECONDITIONS } from './kv-preconditions.ts';
+import type { KvBatchCall, KvBatchRequest } from './kv-request.ts';
+import { setStoreHeaders } from './kv-response.ts';
+import { type KvCapacity, STREAM_HEADERS } from './kv-streams.ts';
+import { readFields, readKey, readTransaction, readWrite, readWriteId } from './kv-transaction.ts';
+import { lineOf } from './line-writer.ts';
 
 /** The heap for a call in progress. It counts as body, since the limit on connections does not bound the calls of batches. */
 export const BATCH_CALL_BYTES = 4_096;

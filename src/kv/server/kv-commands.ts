@@ -1,7 +1,7 @@
 // Turns the writes of clients into commands of the map.
 import { crc32 } from 'node:zlib';
-import type { KeyCommand, MapWrite, TransactionCommand, WriteCommand, WriteStamp } from '../../map/commands.js';
-import type { WriteId } from '../protocol/write-id.js';
+import type { KeyCommand, MapWrite, TransactionCommand, WriteCommand, WriteStamp } from '../../map/commands.ts';
+import type { WriteId } from '../protocol/write-id.ts';
 
 /** Only a transaction can carry a lifetime. Every other write stays a command that a map of version 1 applies. */
 export function commandFor(

@@ -1,4 +1,4 @@
-import { causeText, GraftError } from '../../base/errors.js';
+import { causeText, GraftError } from '../../base/errors.ts';
 
 /** The error codes of `graft kv` and their HTTP statuses, as in the OpenAPI description. */
 export const KV_STATUS = {

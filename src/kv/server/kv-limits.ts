@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { isRecord } from '../../base/json.js';
-import { processLimits } from '../../replica/limits/memory-limits.js';
+import { isRecord } from '../../base/json.ts';
+import { processLimits } from '../../replica/limits/memory-limits.ts';
 
 const MIB = 1_048_576;
 /** The heap for a connection with its request or stream. Bodies and unsent responses are counted separately. */

@@ -1,7 +1,7 @@
 // If-Match and If-None-Match (RFC 9110, 13.1.1 and 13.1.2).
 import type { ServerResponse } from 'node:http';
-import type { KeyCommand } from '../../map/commands.js';
-import { KvError } from './kv-error.js';
+import type { KeyCommand } from '../../map/commands.ts';
+import { KvError } from './kv-error.ts';
 
 /** `*`, or the versions in a list of ETags. An ETag that this server cannot have issued matches no version. */
 type Etags = '*' | readonly number[];

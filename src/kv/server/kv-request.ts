@@ -1,14 +1,14 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
-import { isRecord } from '../../base/json.js';
-import { describe } from '../../base/names.js';
-import { MAP_LIMITS, type TransactionCommand } from '../../map/commands.js';
-import { readBody } from '../../transport/http/server.js';
-import { MAX_BATCH_CALLS, MAX_TRANSACTION_BYTES, MAX_VALUE_BYTES } from '../protocol/kv-protocol.js';
-import type { WriteId } from '../protocol/write-id.js';
-import type { BodyBuffer } from './client-bytes.js';
-import { badRequest, KvError } from './kv-error.js';
-import { NO_PRECONDITIONS, type Preconditions, parseEtags } from './kv-preconditions.js';
+import { isRecord } from '../../base/json.ts';
+import { describe } from '../../base/names.ts';
+import { MAP_LIMITS, type TransactionCommand } from '../../map/commands.ts';
+import { readBody } from '../../transport/http/server.ts';
+import { MAX_BATCH_CALLS, MAX_TRANSACTION_BYTES, MAX_VALUE_BYTES } from '../protocol/kv-protocol.ts';
+import type { WriteId } from '../protocol/write-id.ts';
+import type { BodyBuffer } from './client-bytes.ts';
+import { badRequest, KvError } from './kv-error.ts';
+import { NO_PRECONDITIONS, type Preconditions, parseEtags } from './kv-preconditions.ts';
 import {
   checkKeyLength,
   parseJson,
@@ -17,7 +17,7 @@ import {
   readList,
   readTransaction,
   readWriteId,
-} from './kv-transaction.js';
+} from './kv-transaction.ts';
 
 interface KvRead {
   readonly isStale: boolean;

@@ -1,11 +1,11 @@
 // The headers that all responses of `graft kv` have, and the two responses that make up nearly all of its traffic. Those
 // pass their headers in one list: after any `setHeader`, Node.js validates and stores each header twice.
 import type { ServerResponse } from 'node:http';
-import type { MapEntry } from '../../map/map-state.js';
-import type { MapStore } from '../../map/map-store.js';
-import { JSON_TYPE } from '../../transport/http/protocol.js';
-import { BATCH_HEADER, LEADER_HEADER } from '../protocol/kv-protocol.js';
-import { FENCE_HEADER } from '../protocol/write-id.js';
+import type { MapEntry } from '../../map/map-state.ts';
+import type { MapStore } from '../../map/map-store.ts';
+import { JSON_TYPE } from '../../transport/http/protocol.ts';
+import { BATCH_HEADER, LEADER_HEADER } from '../protocol/kv-protocol.ts';
+import { FENCE_HEADER } from '../protocol/write-id.ts';
 
 /** What a response says about a key. */
 interface KeyState {

@@ -1,16 +1,16 @@
 import type { ServerResponse } from 'node:http';
-import { describe } from '../../base/names.js';
-import type { MapResult, TransactionCommand } from '../../map/commands.js';
-import type { MapEntry } from '../../map/map-state.js';
-import type { MapStore } from '../../map/map-store.js';
-import { answerJson } from '../../transport/http/server.js';
-import type { CallResult } from './kv-batch.js';
-import { asKeyCommand, commandFor } from './kv-commands.js';
-import { badRequest, KvError, nodeBusy } from './kv-error.js';
-import { answerIfUnmodified, asOneCondition, conditionFailed, failedPrecondition } from './kv-preconditions.js';
-import type { KvBatchCall, KvChangeRequest, KvGetRequest, KvStreamRequest } from './kv-request.js';
-import { answerChanged, answerValue, setCommonHeaders, setKeyHeaders, setStoreHeaders } from './kv-response.js';
-import { type KvCapacity, KvStreams } from './kv-streams.js';
+import { describe } from '../../base/names.ts';
+import type { MapResult, TransactionCommand } from '../../map/commands.ts';
+import type { MapEntry } from '../../map/map-state.ts';
+import type { MapStore } from '../../map/map-store.ts';
+import { answerJson } from '../../transport/http/server.ts';
+import type { CallResult } from './kv-batch.ts';
+import { asKeyCommand, commandFor } from './kv-commands.ts';
+import { badRequest, KvError, nodeBusy } from './kv-error.ts';
+import { answerIfUnmodified, asOneCondition, conditionFailed, failedPrecondition } from './kv-preconditions.ts';
+import type { KvBatchCall, KvChangeRequest, KvGetRequest, KvStreamRequest } from './kv-request.ts';
+import { answerChanged, answerValue, setCommonHeaders, setKeyHeaders, setStoreHeaders } from './kv-response.ts';
+import { type KvCapacity, KvStreams } from './kv-streams.ts';
 
 /** How often a write with a list of ETags is proposed, while other writes keep changing its key. */
 const MAX_ATTEMPTS = 8;

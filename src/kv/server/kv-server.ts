@@ -1,20 +1,20 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { MapStore } from '../../map/map-store.js';
-import { systemClock } from '../../runtime/clock.js';
-import { forManyCalls, nextTurn } from '../../runtime/timeouts.js';
-import { HttpListener, type ListenAddress } from '../../transport/http/listener.js';
-import { answerJson } from '../../transport/http/server.js';
-import { BodyBuffer, UnsentBytes } from './client-bytes.js';
-import type { KvAccess } from './kv-access.js';
-import { BATCH_CALL_BYTES, BatchResponse } from './kv-batch.js';
-import { badRequest, KvError } from './kv-error.js';
-import { type KvLimits, kvLimits } from './kv-limits.js';
-import { type KvBatchRequest, type KvRequest, readKvRequest } from './kv-request.js';
-import { setCommonHeaders, setStoreHeaders } from './kv-response.js';
-import { KvRoutes } from './kv-routes.js';
-import type { KvCapacity } from './kv-streams.js';
-import { Turns } from './turns.js';
+import type { MapStore } from '../../map/map-store.ts';
+import { systemClock } from '../../runtime/clock.ts';
+import { forManyCalls, nextTurn } from '../../runtime/timeouts.ts';
+import { HttpListener, type ListenAddress } from '../../transport/http/listener.ts';
+import { answerJson } from '../../transport/http/server.ts';
+import { BodyBuffer, UnsentBytes } from './client-bytes.ts';
+import type { KvAccess } from './kv-access.ts';
+import { BATCH_CALL_BYTES, BatchResponse } from './kv-batch.ts';
+import { badRequest, KvError } from './kv-error.ts';
+import { type KvLimits, kvLimits } from './kv-limits.ts';
+import { type KvBatchRequest, type KvRequest, readKvRequest } from './kv-request.ts';
+import { setCommonHeaders, setStoreHeaders } from './kv-response.ts';
+import { KvRoutes } from './kv-routes.ts';
+import type { KvCapacity } from './kv-streams.ts';
+import { Turns } from './turns.ts';
 
 const WARN_EVERY_MS = 60_000;
 

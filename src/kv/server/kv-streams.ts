@@ -1,22 +1,22 @@
 // The answers of `graft kv` that have many lines: listings, and the change streams of watchers. No reader has a buffer or a
 // copy of its own. It pulls lines from an immutable view of the map, and then from the history that all readers share.
 import type { ServerResponse } from 'node:http';
-import type { VersionedChange } from '../../map/change-history.js';
-import { type MapView, RetentionMeter } from '../../map/map-state.js';
-import type { MapStore } from '../../map/map-store.js';
-import { Permits } from '../../runtime/concurrency.js';
-import { pause } from '../../runtime/timeouts.js';
-import type { UnsentBytes } from './client-bytes.js';
-import { Confirmations } from './confirmations.js';
-import { type IdleWatcher, IdleWatchers } from './idle-watchers.js';
-import type { KvAccess } from './kv-access.js';
-import { KvError, nodeBusy } from './kv-error.js';
-import type { KvLimits } from './kv-limits.js';
-import { answerIfUnmodified } from './kv-preconditions.js';
-import type { KvStreamRequest } from './kv-request.js';
-import { setStoreHeaders } from './kv-response.js';
-import { LineWriter, lineOf } from './line-writer.js';
-import type { Turns } from './turns.js';
+import type { VersionedChange } from '../../map/change-history.ts';
+import { type MapView, RetentionMeter } from '../../map/map-state.ts';
+import type { MapStore } from '../../map/map-store.ts';
+import { Permits } from '../../runtime/concurrency.ts';
+import { pause } from '../../runtime/timeouts.ts';
+import type { UnsentBytes } from './client-bytes.ts';
+import { Confirmations } from './confirmations.ts';
+import { type IdleWatcher, IdleWatchers } from './idle-watchers.ts';
+import type { KvAccess } from './kv-access.ts';
+import { KvError, nodeBusy } from './kv-error.ts';
+import type { KvLimits } from './kv-limits.ts';
+import { answerIfUnmodified } from './kv-preconditions.ts';
+import type { KvStreamRequest } from './kv-request.ts';
+import { setStoreHeaders } from './kv-response.ts';
+import { LineWriter, lineOf } from './line-writer.ts';
+import type { Turns } from './turns.ts';
 
 /** nginx buffers a response unless it has the second header, and would hold changes back. */
 export const STREAM_HEADERS = { 'content-type': 'application/x-ndjson', 'x-accel-buffering': 'no' } as const;

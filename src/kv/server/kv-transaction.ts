@@ -1,14 +1,14 @@
 // The body of `POST /txn`, and the limits on keys, values and lifetimes that it shares with the other routes.
 
-import { parseDuration } from '../../base/durations.js';
-import { causeText } from '../../base/errors.js';
-import { isCount, isRecord, type JsonObject } from '../../base/json.js';
-import { describe } from '../../base/names.js';
-import { type KeyVersion, MAP_LIMITS, type MapWrite, type TransactionCommand } from '../../map/commands.js';
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES, typeOfValue } from '../protocol/kv-protocol.js';
-import { parseWriteId, type WriteId } from '../protocol/write-id.js';
-import { transactionWith } from './kv-commands.js';
-import { badRequest, KvError } from './kv-error.js';
+import { parseDuration } from '../../base/durations.ts';
+import { causeText } from '../../base/errors.ts';
+import { isCount, isRecord, type JsonObject } from '../../base/json.ts';
+import { describe } from '../../base/names.ts';
+import { type KeyVersion, MAP_LIMITS, type MapWrite, type TransactionCommand } from '../../map/commands.ts';
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES, typeOfValue } from '../protocol/kv-protocol.ts';
+import { parseWriteId, type WriteId } from '../protocol/write-id.ts';
+import { transactionWith } from './kv-commands.ts';
+import { badRequest, KvError } from './kv-error.ts';
 
 export function checkKeyLength(key: string, name = 'the key'): string {
   const bytes = Buffer.byteLength(key);

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
-import { onAbort } from '../../runtime/timeouts.js';
-import type { UnsentBytes } from './client-bytes.js';
-import type { KvAccess } from './kv-access.js';
-import type { Turns } from './turns.js';
+import { onAbort } from '../../runtime/timeouts.ts';
+import type { UnsentBytes } from './client-bytes.ts';
+import type { KvAccess } from './kv-access.ts';
+import type { Turns } from './turns.ts';
 
 /** In characters. A reader that takes nothing holds one chunk, which ends with the line that reaches this length. */
 const CHUNK_LENGTH = 64 * 1_024;

@@ -1,8 +1,8 @@
-import { causeText } from '../../base/errors.js';
-import { UsageError } from '../../base/usage-error.js';
-import { checkTlsStrictly, readCredentialFile } from '../../transport/credential-files.js';
-import { OwnCertificate } from '../../transport/peers/tls-warnings.js';
-import { ClientTrust } from './client-trust.js';
+import { causeText } from '../../base/errors.ts';
+import { UsageError } from '../../base/usage-error.ts';
+import { checkTlsStrictly, readCredentialFile } from '../../transport/credential-files.ts';
+import { OwnCertificate } from '../../transport/peers/tls-warnings.ts';
+import { ClientTrust } from './client-trust.ts';
 
 /** Either the paths of the files, or their content. */
 interface TlsParts {

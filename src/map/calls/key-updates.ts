@@ -6,12 +6,12 @@
 //
 // The lock only saves work. Every write is conditional on the version that was read, so the lock can safely be taken from
 // a callback that is slow, or that waits for another update of the same key.
-import { causeText, GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import type { Rng } from '../../base/random.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
-import { onAbort, untilAborted, type Waiting } from '../../runtime/timeouts.js';
-import type { MapEntry } from './map-calls.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
+import type { Rng } from '../../base/random.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import { onAbort, untilAborted, type Waiting } from '../../runtime/timeouts.ts';
+import type { MapEntry } from './map-calls.ts';
 
 /** The limit of each key's queue. */
 const MAX_QUEUED = 100_000;

@@ -1,7 +1,7 @@
 // The arguments and results that `ReplicatedMap` and `KvClient` have in common, and their checks. They are below both,
 // so that the client loads no code of replicas.
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
 import {
   checkOptions,
   checkValue,
@@ -11,8 +11,8 @@ import {
   ofType,
   oneOf,
   required,
-} from '../../base/options.js';
-import type { Waiting, WaitingGroups } from '../../runtime/timeouts.js';
+} from '../../base/options.ts';
+import type { Waiting, WaitingGroups } from '../../runtime/timeouts.ts';
 
 /** The limits that callers check before they propose a command or read a page. */
 export const MAP_LIMITS = {

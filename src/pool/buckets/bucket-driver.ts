@@ -1,6 +1,6 @@
-import type { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import type { BucketWords } from '../core/bucket-words.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { BucketWords } from '../core/bucket-words.ts';
 
 export interface BucketEntry {
   /** The number of the value's write, which increases with each write to its key; `0` if there is no such key. */

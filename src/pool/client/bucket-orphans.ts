@@ -1,8 +1,8 @@
-import { forEachAtOnce } from '../../runtime/concurrency.js';
-import type { ObservedBucket } from '../buckets/bucket-driver.js';
-import { type ElectionName, isElectionName, type PoolName, type Session } from '../core/ids.js';
-import { ORPHANED_FOR_MS } from '../core/orphans.js';
-import { decodeElectionRecord, decodeSessionRecord, electionKey, sessionKey } from '../wire/bucket-json.js';
+import { forEachAtOnce } from '../../runtime/concurrency.ts';
+import type { ObservedBucket } from '../buckets/bucket-driver.ts';
+import { type ElectionName, isElectionName, type PoolName, type Session } from '../core/ids.ts';
+import { ORPHANED_FOR_MS } from '../core/orphans.ts';
+import { decodeElectionRecord, decodeSessionRecord, electionKey, sessionKey } from '../wire/bucket-json.ts';
 
 /** The keys of elections stay forever, so a service that generates names can have any number of them. */
 const MAX_READ = 2_000;

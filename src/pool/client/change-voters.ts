@@ -1,13 +1,13 @@
 import { randomInt } from 'node:crypto';
-import { GraftError } from '../../base/errors.js';
-import { parseNodeId } from '../../base/names.js';
-import { ChildSignal, pause } from '../../runtime/timeouts.js';
-import type { ChannelDriver } from '../../transport/channel-driver.js';
-import { AMONG_VOTERS, openPoolChannel } from '../channel.js';
-import { MAX_RANDOM_ID } from '../core/ids.js';
-import type { VoterList } from '../core/messages.js';
-import { ListChange, type ListChangeOptions } from '../core/reconfiguration/list-change.js';
-import type { QueryOptions } from './pool-client.js';
+import { GraftError } from '../../base/errors.ts';
+import { parseNodeId } from '../../base/names.ts';
+import { ChildSignal, pause } from '../../runtime/timeouts.ts';
+import type { ChannelDriver } from '../../transport/channel-driver.ts';
+import { AMONG_VOTERS, openPoolChannel } from '../channel.ts';
+import { MAX_RANDOM_ID } from '../core/ids.ts';
+import type { VoterList } from '../core/messages.ts';
+import { ListChange, type ListChangeOptions } from '../core/reconfiguration/list-change.ts';
+import type { QueryOptions } from './pool-client.ts';
 
 /**
  * Changes the voter list on behalf of an operator (rule P10, replacing voters). If it is interrupted, the next change

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../base/names.js';
-import type { ElectionName, Session } from '../core/ids.js';
+import type { NodeId } from '../../base/names.ts';
+import type { ElectionName, Session } from '../core/ids.ts';
 import {
   decodeMetadata,
   limitProfile,
@@ -7,9 +7,9 @@ import {
   type ReportedMember,
   UNFINISHED_WORK,
   type WorkFailure,
-} from '../core/profile.js';
-import { givenElection } from '../core/shard-names.js';
-import { compareNames } from '../core/shards.js';
+} from '../core/profile.ts';
+import { givenElection } from '../core/shard-names.ts';
+import { compareNames } from '../core/shards.ts';
 
 /** The maximum number of problems in an overview. */
 const MAX_PROBLEMS = 100;

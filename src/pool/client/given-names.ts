@@ -1,7 +1,7 @@
-import type { ElectionName } from '../core/ids.js';
-import { givenElection, storedElections } from '../core/shard-names.js';
-import { compareNames, splitShard } from '../core/shards.js';
-import type { PoolOverview } from './pool-overview.js';
+import type { ElectionName } from '../core/ids.ts';
+import { givenElection, storedElections } from '../core/shard-names.ts';
+import { compareNames, splitShard } from '../core/shards.ts';
+import type { PoolOverview } from './pool-overview.ts';
 
 /**
  * Runs a query for an operator, who types and reads shard names as the service gave them.

@@ -1,27 +1,27 @@
 import { randomInt, randomUUID } from 'node:crypto';
-import { GraftError } from '../../base/errors.js';
-import { isNodeId, type NodeId, parseNodeId } from '../../base/names.js';
-import { systemClock } from '../../runtime/clock.js';
-import { ChildSignal, pause } from '../../runtime/timeouts.js';
-import { warn } from '../../runtime/warnings.js';
-import type { WatchedScheduleStore } from '../../schedule/options.js';
-import type { ChannelDriver } from '../../transport/channel-driver.js';
-import type { ObservableBucketDriver, ObservedBucket } from '../buckets/bucket-driver.js';
-import { AMONG_VOTERS, openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.js';
-import { type ElectionName, MAX_RANDOM_ID, type PoolName, type Session } from '../core/ids.js';
-import { bucketNameOf } from '../core/jetstream/bucket-identity.js';
-import { BucketScheduleStore } from '../member/bucket-schedule-store.js';
-import type { LeaderSource } from '../member/leaders/leader-source.js';
-import { type VoterConnection, VoterLeaders } from '../member/leaders/voter-leaders.js';
-import { DEFAULT_BUCKET } from '../member/options.js';
-import type { TriggerLink } from '../trigger-sender.js';
+import { GraftError } from '../../base/errors.ts';
+import { isNodeId, type NodeId, parseNodeId } from '../../base/names.ts';
+import { systemClock } from '../../runtime/clock.ts';
+import { ChildSignal, pause } from '../../runtime/timeouts.ts';
+import { warn } from '../../runtime/warnings.ts';
+import type { WatchedScheduleStore } from '../../schedule/options.ts';
+import type { ChannelDriver } from '../../transport/channel-driver.ts';
+import type { ObservableBucketDriver, ObservedBucket } from '../buckets/bucket-driver.ts';
+import { AMONG_VOTERS, openPoolChannel, type PoolChannel, toMember, toVoters } from '../channel.ts';
+import { type ElectionName, MAX_RANDOM_ID, type PoolName, type Session } from '../core/ids.ts';
+import { bucketNameOf } from '../core/jetstream/bucket-identity.ts';
+import { BucketScheduleStore } from '../member/bucket-schedule-store.ts';
+import type { LeaderSource } from '../member/leaders/leader-source.ts';
+import { type VoterConnection, VoterLeaders } from '../member/leaders/voter-leaders.ts';
+import { DEFAULT_BUCKET } from '../member/options.ts';
+import type { TriggerLink } from '../trigger-sender.ts';
 import {
   decodeMemberReport,
   decodeTriggerNotice,
   encodeRecord,
   MEMBERS_EAR,
   type MemberReport,
-} from '../wire/bucket-json.js';
+} from '../wire/bucket-json.ts';
 import {
   type PoolQuestion,
   type PoolTrigger,
@@ -29,12 +29,12 @@ import {
   type Report,
   triggerEnvelope,
   UNUSED_LOOKUP,
-} from '../wire/codec.js';
-import { BucketOrphans, type UnreleasedElection } from './bucket-orphans.js';
-import { isAllLed, overviewOf, overviewOfMembers, type PoolOverview } from './pool-overview.js';
-import { shardsOf } from './spread-overview.js';
-import { votersOf } from './voter-health.js';
-import { VoterReports } from './voter-reports.js';
+} from '../wire/codec.ts';
+import { BucketOrphans, type UnreleasedElection } from './bucket-orphans.ts';
+import { isAllLed, overviewOf, overviewOfMembers, type PoolOverview } from './pool-overview.ts';
+import { shardsOf } from './spread-overview.ts';
+import { votersOf } from './voter-health.ts';
+import { VoterReports } from './voter-reports.ts';
 
 /** Members are unknown in advance. Once every election has a leader, this long without a report ends a query. */
 const QUIET_MS = 50;

@@ -1,10 +1,10 @@
-import { quorumSize } from '../../base/quorum.js';
-import { degraded, type Finding, type HealthVerdict, noAnswerText, outage, verdictFrom } from '../../base/verdict.js';
-import { scheduleFinding } from '../../schedule/core/schedule-finding.js';
-import type { ElectionProblem } from './election-problems.js';
-import type { PoolOverview } from './pool-overview.js';
-import { isShardOf, type SpreadOverview } from './spread-overview.js';
-import { hasVoterSet } from './voter-health.js';
+import { quorumSize } from '../../base/quorum.ts';
+import { degraded, type Finding, type HealthVerdict, noAnswerText, outage, verdictFrom } from '../../base/verdict.ts';
+import { scheduleFinding } from '../../schedule/core/schedule-finding.ts';
+import type { ElectionProblem } from './election-problems.ts';
+import type { PoolOverview } from './pool-overview.ts';
+import { isShardOf, type SpreadOverview } from './spread-overview.ts';
+import { hasVoterSet } from './voter-health.ts';
 
 /** The worst finding decides the headline. */
 const HEADLINES = {

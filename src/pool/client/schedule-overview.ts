@@ -1,8 +1,8 @@
-import type { ScheduleStatus } from '../../schedule/core/schedule.js';
-import { type ListedSchedules, parseRelayedSchedules } from '../../schedule/core/schedule-json.js';
-import { byScheduleName, withGroupsMerged } from '../../schedule/core/schedule-status.js';
-import type { MemberReport } from '../wire/bucket-json.js';
-import type { PoolReport } from '../wire/codec.js';
+import type { ScheduleStatus } from '../../schedule/core/schedule.ts';
+import { type ListedSchedules, parseRelayedSchedules } from '../../schedule/core/schedule-json.ts';
+import { byScheduleName, withGroupsMerged } from '../../schedule/core/schedule-status.ts';
+import type { MemberReport } from '../wire/bucket-json.ts';
+import type { PoolReport } from '../wire/codec.ts';
 
 /** Merges the members' schedules, sorted by name. The report of a schedule's leader counts, since it knows the runs. */
 export function schedulesOf(reports: readonly MemberReport[]): readonly ScheduleStatus[] {

@@ -1,10 +1,10 @@
-import { type ElectionName, isElectionName, type Session } from '../core/ids.js';
-import { MAX_CLAIMS } from '../core/messages.js';
-import type { ReportedMember } from '../core/profile.js';
-import { splitShard } from '../core/shards.js';
-import type { ShardHolder, ShardSpread } from '../core/status.js';
-import type { MemberReport } from '../wire/bucket-json.js';
-import type { PoolReport } from '../wire/codec.js';
+import { type ElectionName, isElectionName, type Session } from '../core/ids.ts';
+import { MAX_CLAIMS } from '../core/messages.ts';
+import type { ReportedMember } from '../core/profile.ts';
+import { splitShard } from '../core/shards.ts';
+import type { ShardHolder, ShardSpread } from '../core/status.ts';
+import type { MemberReport } from '../wire/bucket-json.ts';
+import type { PoolReport } from '../wire/codec.ts';
 
 /** The shards that any member can take. */
 export function shardsOf(reports: readonly Pick<MemberReport, 'groups'>[]): ReadonlySet<ElectionName> {
@@ -73,9 +73,7 @@ export function isShardOf(spreads: readonly Omit<ShardSpread, 'holders'>[], elec
 function holdersOf(listed: readonly ShardSpread[], quorum: number): readonly ShardHolder[] {
   const counts = new Map<number, { readonly member: ShardHolder['member']; readonly led: number[] }>();
   for (const { member, session, led } of listed.flatMap(({ holders }) => holders)) {
-    const known = counts.get(session) ?? { member, led: [] };
-    known.led.push(led);
-    counts.set(session, known);
+    counts.getOrInsert(session, { member, led: [] }).led.push(led);
   }
   return [...counts].map(([session, { member, led }]) => {
     return { member, session, led: led.sort((one, other) => other - one)[quorum - 1] ?? 0 };

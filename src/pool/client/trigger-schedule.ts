@@ -1,14 +1,14 @@
-import { GraftError } from '../../base/errors.js';
-import { systemClock } from '../../runtime/clock.js';
-import type { ListedSchedules } from '../../schedule/core/schedule-json.js';
-import type { TriggerOutcome } from '../../schedule/core/trigger.js';
-import { listSchedules, withoutLeader } from '../../schedule/direct-access.js';
-import { electionsOf } from '../../schedule/group-list.js';
-import { stillScheduled, type TriggerCall, triggerOnLeader } from '../../schedule/remote-trigger.js';
-import { isElectionName, type PoolName } from '../core/ids.js';
-import { type TriggerAddressee, TriggerSender } from '../trigger-sender.js';
-import type { PoolClient } from './pool-client.js';
-import type { PoolOverview } from './pool-overview.js';
+import { GraftError } from '../../base/errors.ts';
+import { systemClock } from '../../runtime/clock.ts';
+import type { ListedSchedules } from '../../schedule/core/schedule-json.ts';
+import type { TriggerOutcome } from '../../schedule/core/trigger.ts';
+import { listSchedules, withoutLeader } from '../../schedule/direct-access.ts';
+import { electionsOf } from '../../schedule/group-list.ts';
+import { stillScheduled, type TriggerCall, triggerOnLeader } from '../../schedule/remote-trigger.ts';
+import { isElectionName, type PoolName } from '../core/ids.ts';
+import { type TriggerAddressee, TriggerSender } from '../trigger-sender.ts';
+import type { PoolClient } from './pool-client.ts';
+import type { PoolOverview } from './pool-overview.ts';
 
 const QUERY_TIMEOUT_MS = 1_000;
 

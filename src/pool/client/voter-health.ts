@@ -1,9 +1,9 @@
-import { describeMissingCluster } from '../../base/cluster-search.js';
-import type { NodeId } from '../../base/names.js';
-import { quorumSize } from '../../base/quorum.js';
-import { tooOldText } from '../../version.js';
-import type { Report } from '../wire/codec.js';
-import type { SpreadOverview } from './spread-overview.js';
+import { describeMissingCluster } from '../../base/cluster-search.ts';
+import type { NodeId } from '../../base/names.ts';
+import { quorumSize } from '../../base/quorum.ts';
+import { tooOldText } from '../../version.ts';
+import type { Report } from '../wire/codec.ts';
+import type { SpreadOverview } from './spread-overview.ts';
 
 /** The names on the latest list that any voter has reported. */
 export function votersOf(reports: readonly Report[]): readonly string[] {

@@ -1,7 +1,7 @@
-import { quorumSize } from '../../base/quorum.js';
-import { isSameSet } from '../core/reconfiguration/voter-sets.js';
-import type { Report } from '../wire/codec.js';
-import { foreignVotersOf, votersOf } from './voter-health.js';
+import { quorumSize } from '../../base/quorum.ts';
+import { isSameSet } from '../core/reconfiguration/voter-sets.ts';
+import type { Report } from '../wire/codec.ts';
+import { foreignVotersOf, votersOf } from './voter-health.ts';
 
 /** The most answers to one question that are kept. */
 const MAX_REPORTS = 1_000;

@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, isClusterName, isNodeId, MAX_NAME_LENGTH } from '../../base/names.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, isClusterName, isNodeId, MAX_NAME_LENGTH } from '../../base/names.ts';
 
-export type { WriteNumber } from '../../base/messages.js';
+export type { WriteNumber } from '../../base/messages.ts';
 
 /** A validated pool name: 1 to 128 ASCII letters, digits, `_` and `-`, so that it is a single subject token. */
 export type PoolName = string & { readonly [poolNameBrand]: true };

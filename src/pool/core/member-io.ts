@@ -1,11 +1,11 @@
-import type { GraftErrorCode } from '../../base/errors.js';
-import type { Instant } from '../../base/instants.js';
-import type { Term } from '../../base/messages.js';
-import type { Rng } from '../../base/random.js';
-import type { ElectionName, Session } from './ids.js';
-import type { Answer, Frame, Invitation } from './messages.js';
-import type { MemberSettings } from './options.js';
-import type { ShardGroup } from './shards.js';
+import type { GraftErrorCode } from '../../base/errors.ts';
+import type { Instant } from '../../base/instants.ts';
+import type { Term } from '../../base/messages.ts';
+import type { Rng } from '../../base/random.ts';
+import type { ElectionName, Session } from './ids.ts';
+import type { Answer, Frame, Invitation } from './messages.ts';
+import type { MemberSettings } from './options.ts';
+import type { ShardGroup } from './shards.ts';
 
 /** A call of the application. It means the same with voters and on JetStream. */
 export type MemberCall =

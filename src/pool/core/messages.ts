@@ -1,8 +1,8 @@
-import type { Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { ElectionName, Epoch, FrameNumber, JournalId, Session, VoterSetId } from './ids.js';
-import type { MemberProfile } from './profile.js';
-import type { ShardOffer } from './shards.js';
+import type { Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { ElectionName, Epoch, FrameNumber, JournalId, Session, VoterSetId } from './ids.ts';
+import type { MemberProfile } from './profile.ts';
+import type { ShardOffer } from './shards.ts';
 
 /**
  * A member's heartbeat, the only message it sends. One goes to all voters and covers all of the member's elections. It

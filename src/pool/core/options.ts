@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId, parseNodeId } from '../../base/names.js';
-import { checkOptions, milliseconds, numberIn, type OptionTable, oneOf, orNull } from '../../base/options.js';
-import { MAX_TIMING_MS } from '../../base/timings.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type NodeId, parseNodeId } from '../../base/names.ts';
+import { checkOptions, milliseconds, numberIn, type OptionTable, oneOf, orNull } from '../../base/options.ts';
+import { MAX_TIMING_MS } from '../../base/timings.ts';
 
 /** The options of a voter. Members need no timings: they learn them from the voters' responses. */
 export interface VoterOptions {

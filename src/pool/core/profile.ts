@@ -1,9 +1,9 @@
-import { GraftError } from '../../base/errors.js';
-import { fieldsOf, tryParseJson } from '../../base/json.js';
-import type { Term } from '../../base/messages.js';
-import { describe, type NodeId } from '../../base/names.js';
-import { shortLine } from '../../base/printable.js';
-import type { ElectionName, Session } from './ids.js';
+import { GraftError } from '../../base/errors.ts';
+import { fieldsOf, tryParseJson } from '../../base/json.ts';
+import type { Term } from '../../base/messages.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import { shortLine } from '../../base/printable.ts';
+import type { ElectionName, Session } from './ids.ts';
 
 /** What a member tells others about itself, such as `{ address: 'http://10.0.0.7:8080' }`. */
 export type MemberMetadata = Readonly<Record<string, string>>;

@@ -3,8 +3,8 @@
 //
 // Such a name is escaped into those characters, and is stored in that form. It is
 // also padded beyond the maximum length of a given name, so that it cannot equal a name that is stored as it is.
-import { isNodeId } from '../../base/names.js';
-import { type ElectionName, isElectionName, parseElectionName } from './ids.js';
+import { isNodeId } from '../../base/names.ts';
+import { type ElectionName, isElectionName, parseElectionName } from './ids.ts';
 
 export const MAX_SHARD_NAME_LENGTH = 64;
 

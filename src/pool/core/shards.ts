@@ -1,9 +1,9 @@
-import type { BackOffOptions } from '../../base/backoff.js';
-import { GraftError } from '../../base/errors.js';
-import { describe, isNodeId, MAX_NAME_LENGTH } from '../../base/names.js';
-import { checkOptions, integerIn, type OptionTable, required } from '../../base/options.js';
-import { type ElectionName, parseElectionName } from './ids.js';
-import { givenShardName, isGivenShardName, MAX_SHARD_NAME_LENGTH, storedShardName } from './shard-names.js';
+import type { BackOffOptions } from '../../base/backoff.ts';
+import { GraftError } from '../../base/errors.ts';
+import { describe, isNodeId, MAX_NAME_LENGTH } from '../../base/names.ts';
+import { checkOptions, integerIn, type OptionTable, required } from '../../base/options.ts';
+import { type ElectionName, parseElectionName } from './ids.ts';
+import { givenShardName, isGivenShardName, MAX_SHARD_NAME_LENGTH, storedShardName } from './shard-names.ts';
 
 /** A shard within its group: its number or its name. A name that reads as a number is that number. */
 export type ShardKey = number | string;

@@ -1,7 +1,7 @@
-import type { Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { ElectionName, PoolName, Session } from './ids.js';
-import type { VoterList } from './messages.js';
+import type { Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { ElectionName, PoolName, Session } from './ids.ts';
+import type { VoterList } from './messages.ts';
 
 export type VoterMembershipKind = 'meeting' | 'joining' | 'listed' | 'replaced';
 

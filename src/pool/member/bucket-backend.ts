@@ -1,14 +1,14 @@
-import { GraftError } from '../../base/errors.js';
-import type { Timers } from '../../runtime/clock.js';
-import { fitPoolSchedules, jsonBytes } from '../../schedule/core/schedule-json.js';
-import type { BucketReply, NoticePriority, OpenBucket } from '../buckets/bucket-driver.js';
-import type { ElectionName, Session } from '../core/ids.js';
-import type { BucketMessage, FromBucket } from '../core/jetstream/bucket-member-io.js';
-import { BucketMemberRules } from '../core/jetstream/bucket-member-rules.js';
-import type { BucketAction, BucketAnswer, Notice } from '../core/jetstream/records.js';
-import { MAX_CLAIMS } from '../core/messages.js';
-import type { ShardGroup } from '../core/shards.js';
-import type { MemberStatus } from '../core/status.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Timers } from '../../runtime/clock.ts';
+import { fitPoolSchedules, jsonBytes } from '../../schedule/core/schedule-json.ts';
+import type { BucketReply, NoticePriority, OpenBucket } from '../buckets/bucket-driver.ts';
+import type { ElectionName, Session } from '../core/ids.ts';
+import type { BucketMessage, FromBucket } from '../core/jetstream/bucket-member-io.ts';
+import { BucketMemberRules } from '../core/jetstream/bucket-member-rules.ts';
+import type { BucketAction, BucketAnswer, Notice } from '../core/jetstream/records.ts';
+import { MAX_CLAIMS } from '../core/messages.ts';
+import type { ShardGroup } from '../core/shards.ts';
+import type { MemberStatus } from '../core/status.ts';
 import {
   decodeElectionRecord,
   decodeIdentity,
@@ -22,15 +22,15 @@ import {
   MEMBERS_EAR,
   type RollCall,
   sessionKey,
-} from '../wire/bucket-json.js';
-import { MAX_POOL_PAYLOAD_BYTES, type PoolTrigger } from '../wire/codec.js';
-import { BucketScheduleStore } from './bucket-schedule-store.js';
-import { FitnessReport } from './fitness-report.js';
-import { BucketLeaders } from './leaders/bucket-leaders.js';
-import type { BackendOwner, MemberListener, PoolBackend } from './member.js';
-import { OlderMembers, withRelease } from './older-members.js';
-import type { BucketSettings, PoolSettings } from './options.js';
-import type { OwnProfile } from './own-profile.js';
+} from '../wire/bucket-json.ts';
+import { MAX_POOL_PAYLOAD_BYTES, type PoolTrigger } from '../wire/codec.ts';
+import { BucketScheduleStore } from './bucket-schedule-store.ts';
+import { FitnessReport } from './fitness-report.ts';
+import { BucketLeaders } from './leaders/bucket-leaders.ts';
+import type { BackendOwner, MemberListener, PoolBackend } from './member.ts';
+import { OlderMembers, withRelease } from './older-members.ts';
+import type { BucketSettings, PoolSettings } from './options.ts';
+import type { OwnProfile } from './own-profile.ts';
 
 /** A session's key expires long after every member has seen that the session has ended. */
 const KEEP_SESSION_SECONDS = 7 * 86_400;

@@ -1,12 +1,12 @@
-import { GraftError } from '../../base/errors.js';
-import { type Clock, calendarMs } from '../../runtime/clock.js';
-import { forEachAtOnce } from '../../runtime/concurrency.js';
-import { onAbort, sleepUnlessAborted, type Waiting } from '../../runtime/timeouts.js';
-import { MAX_RECORD_LENGTH, parseScheduleRecord } from '../../schedule/core/record-json.js';
-import { isRolledBack } from '../../schedule/core/schedule-rules.js';
-import { MAX_BYTES, type WatchedScheduleStore } from '../../schedule/options.js';
-import type { BucketEntry, BucketReply, OpenBucket } from '../buckets/bucket-driver.js';
-import { decodeIdentity, IDENTITY_KEY, scheduleKey } from '../wire/bucket-json.js';
+import { GraftError } from '../../base/errors.ts';
+import { type Clock, calendarMs } from '../../runtime/clock.ts';
+import { forEachAtOnce } from '../../runtime/concurrency.ts';
+import { onAbort, sleepUnlessAborted, type Waiting } from '../../runtime/timeouts.ts';
+import { MAX_RECORD_LENGTH, parseScheduleRecord } from '../../schedule/core/record-json.ts';
+import { isRolledBack } from '../../schedule/core/schedule-rules.ts';
+import { MAX_BYTES, type WatchedScheduleStore } from '../../schedule/options.ts';
+import type { BucketEntry, BucketReply, OpenBucket } from '../buckets/bucket-driver.ts';
+import { decodeIdentity, IDENTITY_KEY, scheduleKey } from '../wire/bucket-json.ts';
 
 /** A request is lost if the connection or the stream's leader changes. A conditional write is safe to send twice. */
 const RESEND_MS = 1_000;

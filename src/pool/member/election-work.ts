@@ -1,15 +1,15 @@
-import type { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import type { WorkState } from '../../base/states.js';
-import type { Timers } from '../../runtime/clock.js';
-import { timePassed } from '../../runtime/timeouts.js';
-import type { LeadSettings } from '../../runtime/work/lead-options.js';
-import type { Work } from '../../runtime/work/leader-task.js';
-import { LeaderTasks, type LeaderTasksDeps } from '../../runtime/work/leader-tasks.js';
-import type { ElectionName } from '../core/ids.js';
-import type { MemberCall } from '../core/member-io.js';
-import { escapedElection } from '../core/shard-names.js';
-import type { LeaderHint } from './leaders/leader-source.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { Term } from '../../base/messages.ts';
+import type { WorkState } from '../../base/states.ts';
+import type { Timers } from '../../runtime/clock.ts';
+import { timePassed } from '../../runtime/timeouts.ts';
+import type { LeadSettings } from '../../runtime/work/lead-options.ts';
+import type { Work } from '../../runtime/work/leader-task.ts';
+import { LeaderTasks, type LeaderTasksDeps } from '../../runtime/work/leader-tasks.ts';
+import type { ElectionName } from '../core/ids.ts';
+import type { MemberCall } from '../core/member-io.ts';
+import { escapedElection } from '../core/shard-names.ts';
+import type { LeaderHint } from './leaders/leader-source.ts';
 
 /** The interval at which a member on standby checks for a leader. It is longer than a handover between two others takes. */
 const STANDBY_CHECK_MS = 400;
@@ -53,9 +53,7 @@ export class WorkRegistry {
   }
 
   getOrCreate(election: ElectionName): ElectionWork {
-    const work = this.all.get(election) ?? new ElectionWork(election, this.#deps);
-    this.all.set(election, work);
-    return work;
+    return this.all.getOrInsertComputed(election, () => new ElectionWork(election, this.#deps));
   }
 }
 

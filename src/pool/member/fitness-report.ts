@@ -1,5 +1,5 @@
-import type { Fitness, FitnessState } from '../core/fitness.js';
-import type { OwnProfile } from './own-profile.js';
+import type { Fitness, FitnessState } from '../core/fitness.ts';
+import type { OwnProfile } from './own-profile.ts';
 
 /** Late responses also arrive at the end of an outage, but only for a moment. */
 const REPORT_AFTER_MS = 2_000;

@@ -1,18 +1,18 @@
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import type { Reporter } from '../../runtime/reporter.js';
-import type { LeadOptions, LeadSettings } from '../../runtime/work/lead-options.js';
-import type { Work } from '../../runtime/work/leader-task.js';
-import type { ElectionName } from '../core/ids.js';
-import { MAX_CLAIMS } from '../core/messages.js';
-import { escapedElection, givenElection } from '../core/shard-names.js';
-import { electionOf, MAX_GROUPS, type ShardGroup, splitShard } from '../core/shards.js';
-import type { ElectionWork, WorkRegistry } from './election-work.js';
-import type { AnyPoolMember } from './member.js';
-import { checkNameClashes } from './name-clashes.js';
-import type { OwnProfile } from './own-profile.js';
-import { type NamedShardWork, ShardedWork, type ShardWork } from './sharded-work.js';
-import type { PoolEvents } from './status.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
+import type { Reporter } from '../../runtime/reporter.ts';
+import type { LeadOptions, LeadSettings } from '../../runtime/work/lead-options.ts';
+import type { Work } from '../../runtime/work/leader-task.ts';
+import type { ElectionName } from '../core/ids.ts';
+import { MAX_CLAIMS } from '../core/messages.ts';
+import { escapedElection, givenElection } from '../core/shard-names.ts';
+import { electionOf, MAX_GROUPS, type ShardGroup, splitShard } from '../core/shards.ts';
+import type { ElectionWork, WorkRegistry } from './election-work.ts';
+import type { AnyPoolMember } from './member.ts';
+import { checkNameClashes } from './name-clashes.ts';
+import type { OwnProfile } from './own-profile.ts';
+import { type NamedShardWork, ShardedWork, type ShardWork } from './sharded-work.ts';
+import type { PoolEvents } from './status.ts';
 
 export interface LeadCallsDeps {
   readonly member: AnyPoolMember;

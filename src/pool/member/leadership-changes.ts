@@ -1,13 +1,13 @@
-import type { Term } from '../../base/messages.js';
-import type { Reporter } from '../../runtime/reporter.js';
-import { type ElectionName, parseElectionName } from '../core/ids.js';
-import type { LossReason } from '../core/member-io.js';
-import { givenElection } from '../core/shard-names.js';
-import type { WorkRegistry } from './election-work.js';
-import type { LeadCalls } from './lead-calls.js';
-import type { LeaderDirectory } from './leaders/leader-directory.js';
-import type { AnyPoolMember } from './member.js';
-import type { PoolEvents } from './status.js';
+import type { Term } from '../../base/messages.ts';
+import type { Reporter } from '../../runtime/reporter.ts';
+import { type ElectionName, parseElectionName } from '../core/ids.ts';
+import type { LossReason } from '../core/member-io.ts';
+import { givenElection } from '../core/shard-names.ts';
+import type { WorkRegistry } from './election-work.ts';
+import type { LeadCalls } from './lead-calls.ts';
+import type { LeaderDirectory } from './leaders/leader-directory.ts';
+import type { AnyPoolMember } from './member.ts';
+import type { PoolEvents } from './status.ts';
 
 export interface LeadershipChangesDeps {
   readonly member: AnyPoolMember;

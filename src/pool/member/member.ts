@@ -1,16 +1,16 @@
-import { GraftError } from '../../base/errors.js';
-import type { Instant } from '../../base/instants.js';
-import { leaseDurationMs } from '../../base/lease.js';
-import type { Term } from '../../base/messages.js';
-import { diagnose, type Remedy } from '../../base/remedies.js';
-import type { Timers } from '../../runtime/clock.js';
-import { toCalendarMs } from '../../runtime/clock.js';
-import { type Deadline, StepLoop } from '../../runtime/step-loop.js';
-import { within } from '../../runtime/timeouts.js';
-import type { ScheduleStatus } from '../../schedule/core/schedule.js';
-import type { WatchedScheduleStore } from '../../schedule/options.js';
-import type { ElectionName, Session } from '../core/ids.js';
-import type { BucketMessage, FromBucket } from '../core/jetstream/bucket-member-io.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Instant } from '../../base/instants.ts';
+import { leaseDurationMs } from '../../base/lease.ts';
+import type { Term } from '../../base/messages.ts';
+import { diagnose, type Remedy } from '../../base/remedies.ts';
+import type { Timers } from '../../runtime/clock.ts';
+import { toCalendarMs } from '../../runtime/clock.ts';
+import { type Deadline, StepLoop } from '../../runtime/step-loop.ts';
+import { within } from '../../runtime/timeouts.ts';
+import type { ScheduleStatus } from '../../schedule/core/schedule.ts';
+import type { WatchedScheduleStore } from '../../schedule/options.ts';
+import type { ElectionName, Session } from '../core/ids.ts';
+import type { BucketMessage, FromBucket } from '../core/jetstream/bucket-member-io.ts';
 import type {
   Broadcast,
   FromVoter,
@@ -18,14 +18,14 @@ import type {
   LossReason,
   MemberCall,
   MemberOutcome,
-} from '../core/member-io.js';
-import { withGivenNames } from '../core/shard-names.js';
-import type { ShardGroup } from '../core/shards.js';
-import type { MemberStatus } from '../core/status.js';
-import type { TriggerLink } from '../trigger-sender.js';
-import type { PoolTrigger, PoolTriggerResponse } from '../wire/codec.js';
-import type { LeaderSource } from './leaders/leader-source.js';
-import type { PoolSettings } from './options.js';
+} from '../core/member-io.ts';
+import { withGivenNames } from '../core/shard-names.ts';
+import type { ShardGroup } from '../core/shards.ts';
+import type { MemberStatus } from '../core/status.ts';
+import type { TriggerLink } from '../trigger-sender.ts';
+import type { PoolTrigger, PoolTriggerResponse } from '../wire/codec.ts';
+import type { LeaderSource } from './leaders/leader-source.ts';
+import type { PoolSettings } from './options.ts';
 
 /** What a member tells its pool. No method may throw. */
 export interface MemberListener {

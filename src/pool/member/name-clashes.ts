@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
-import { type ElectionName, isElectionName } from '../core/ids.js';
-import { givenShardName } from '../core/shard-names.js';
-import { type ShardGroup, splitShard } from '../core/shards.js';
+import { GraftError } from '../../base/errors.ts';
+import { type ElectionName, isElectionName } from '../core/ids.ts';
+import { givenShardName } from '../core/shard-names.ts';
+import { type ShardGroup, splitShard } from '../core/shards.ts';
 
 /**
  * Shard `acme.com` of `tenant` is another election than shard `com` of `tenant.acme`, or the ordinary `tenant.acme.com`.

@@ -1,8 +1,8 @@
-import type { Clock } from '../../runtime/clock.js';
-import { VERSION } from '../../version.js';
-import type { Session } from '../core/ids.js';
-import type { Notice } from '../core/jetstream/records.js';
-import type { decodeNotice } from '../wire/bucket-json.js';
+import type { Clock } from '../../runtime/clock.ts';
+import { VERSION } from '../../version.ts';
+import type { Session } from '../core/ids.ts';
+import type { Notice } from '../core/jetstream/records.ts';
+import type { decodeNotice } from '../wire/bucket-json.ts';
 
 /** After how many of its intervals a silent member counts as gone. */
 const NOTICES_MISSED = 3;

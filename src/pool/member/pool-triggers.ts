@@ -1,12 +1,12 @@
-import { causeText, GraftError } from '../../base/errors.js';
-import type { Clock } from '../../runtime/clock.js';
-import { forEachAtOnce } from '../../runtime/concurrency.js';
-import { ChildSignal, nextTurn, untilAborted, type Waiting } from '../../runtime/timeouts.js';
-import type { ScheduleStatus } from '../../schedule/core/schedule.js';
-import { parseScheduleStatus } from '../../schedule/core/schedule-json.js';
-import { readTriggerRequest, type TriggerOutcome } from '../../schedule/core/trigger.js';
-import { listSchedules, withoutLeader } from '../../schedule/direct-access.js';
-import { electionsOf } from '../../schedule/group-list.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { forEachAtOnce } from '../../runtime/concurrency.ts';
+import { ChildSignal, nextTurn, untilAborted, type Waiting } from '../../runtime/timeouts.ts';
+import type { ScheduleStatus } from '../../schedule/core/schedule.ts';
+import { parseScheduleStatus } from '../../schedule/core/schedule-json.ts';
+import { readTriggerRequest, type TriggerOutcome } from '../../schedule/core/trigger.ts';
+import { listSchedules, withoutLeader } from '../../schedule/direct-access.ts';
+import { electionsOf } from '../../schedule/group-list.ts';
 import {
   stillScheduled,
   TRIGGER_TIMEOUT_MS,
@@ -14,14 +14,14 @@ import {
   toTriggerOutcome,
   triggerOnLeader,
   unconfirmedTrigger,
-} from '../../schedule/remote-trigger.js';
-import type { RemoveScheduleOptions, ScheduleAccess } from '../../schedule/schedule-controls.js';
-import type { Schedules } from '../../schedule/schedules.js';
-import { isElectionName } from '../core/ids.js';
-import { TriggerSender } from '../trigger-sender.js';
-import type { PoolTrigger, PoolTriggerResponse } from '../wire/codec.js';
-import type { LeaderDirectory } from './leaders/leader-directory.js';
-import type { AnyPoolMember } from './member.js';
+} from '../../schedule/remote-trigger.ts';
+import type { RemoveScheduleOptions, ScheduleAccess } from '../../schedule/schedule-controls.ts';
+import type { Schedules } from '../../schedule/schedules.ts';
+import { isElectionName } from '../core/ids.ts';
+import { TriggerSender } from '../trigger-sender.ts';
+import type { PoolTrigger, PoolTriggerResponse } from '../wire/codec.ts';
+import type { LeaderDirectory } from './leaders/leader-directory.ts';
+import type { AnyPoolMember } from './member.ts';
 
 /** The limit for this member's pending calls, and for the requests that it is serving. */
 const MAX_PENDING = 1_000;

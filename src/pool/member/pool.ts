@@ -1,49 +1,49 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import { notConstructible, type OptionTable, oneOf } from '../../base/options.js';
-import type { Listener } from '../../runtime/events.js';
-import { Reporter } from '../../runtime/reporter.js';
-import { checkWaiting, untilAborted, type Waiting } from '../../runtime/timeouts.js';
-import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.js';
-import type { Work } from '../../runtime/work/leader-task.js';
-import type { CronLike } from '../../schedule/cron.js';
-import { FailureHandover } from '../../schedule/failure-handover.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import { notConstructible, type OptionTable, oneOf } from '../../base/options.ts';
+import type { Listener } from '../../runtime/events.ts';
+import { Reporter } from '../../runtime/reporter.ts';
+import { checkWaiting, untilAborted, type Waiting } from '../../runtime/timeouts.ts';
+import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.ts';
+import type { Work } from '../../runtime/work/leader-task.ts';
+import type { CronLike } from '../../schedule/cron.ts';
+import { FailureHandover } from '../../schedule/failure-handover.ts';
 import type {
   GroupOfSchedules,
   GroupSchedule,
   ScheduleGroupJob,
   ScheduleGroupOptions,
-} from '../../schedule/group-list.js';
-import type { TrackJob } from '../../schedule/job-attempt.js';
-import type { ScheduledJob, ScheduleOptions } from '../../schedule/options.js';
+} from '../../schedule/group-list.ts';
+import type { TrackJob } from '../../schedule/job-attempt.ts';
+import type { ScheduledJob, ScheduleOptions } from '../../schedule/options.ts';
 import {
   type ScheduleControls,
   scheduleControls,
   type TriggerOptions,
   triggerRun,
-} from '../../schedule/schedule-controls.js';
-import { type LeadShards, Schedules } from '../../schedule/schedules.js';
-import { VERSION } from '../../version.js';
-import { type ElectionName, type PoolName, parseElectionName } from '../core/ids.js';
-import { decodeMetadata } from '../core/profile.js';
-import { givenElection, parseGivenElection } from '../core/shard-names.js';
-import { type NamedShards, parseShards, type Shards } from '../core/shards.js';
-import { BucketBackend } from './bucket-backend.js';
-import { WorkRegistry } from './election-work.js';
-import { LeadCalls } from './lead-calls.js';
-import { type LeaderChange, LeaderDirectory } from './leaders/leader-directory.js';
-import type { LeaderHint } from './leaders/leader-source.js';
-import { LeadershipChanges } from './leadership-changes.js';
-import { type AnyPoolMember, type MemberListener, PoolMember } from './member.js';
-import { type PoolOptions, type PoolSettings, parsePoolOptions } from './options.js';
-import { OwnProfile } from './own-profile.js';
-import { PoolTriggers } from './pool-triggers.js';
-import type { NamedShardWork, ShardWork } from './sharded-work.js';
-import { type MembershipStatus, POOL_EVENTS, type PoolEvents } from './status.js';
-import { VoterBackend } from './voter-backend.js';
+} from '../../schedule/schedule-controls.ts';
+import { type LeadShards, Schedules } from '../../schedule/schedules.ts';
+import { VERSION } from '../../version.ts';
+import { type ElectionName, type PoolName, parseElectionName } from '../core/ids.ts';
+import { decodeMetadata } from '../core/profile.ts';
+import { givenElection, parseGivenElection } from '../core/shard-names.ts';
+import { type NamedShards, parseShards, type Shards } from '../core/shards.ts';
+import { BucketBackend } from './bucket-backend.ts';
+import { WorkRegistry } from './election-work.ts';
+import { LeadCalls } from './lead-calls.ts';
+import { type LeaderChange, LeaderDirectory } from './leaders/leader-directory.ts';
+import type { LeaderHint } from './leaders/leader-source.ts';
+import { LeadershipChanges } from './leadership-changes.ts';
+import { type AnyPoolMember, type MemberListener, PoolMember } from './member.ts';
+import { type PoolOptions, type PoolSettings, parsePoolOptions } from './options.ts';
+import { OwnProfile } from './own-profile.ts';
+import { PoolTriggers } from './pool-triggers.ts';
+import type { NamedShardWork, ShardWork } from './sharded-work.ts';
+import { type MembershipStatus, POOL_EVENTS, type PoolEvents } from './status.ts';
+import { VoterBackend } from './voter-backend.ts';
 
 /** The options of {@link Pool.leaderOf}. */
 export interface LeaderOfOptions extends Waiting {

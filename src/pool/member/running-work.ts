@@ -1,10 +1,10 @@
-import { GraftError } from '../../base/errors.js';
-import type { Clock } from '../../runtime/clock.js';
-import { onAbort, untilAborted, within } from '../../runtime/timeouts.js';
-import type { TrackJob } from '../../schedule/job-attempt.js';
-import type { ElectionName } from '../core/ids.js';
-import { MAX_UNFINISHED, UNFINISHED_WORK, type WorkFailure } from '../core/profile.js';
-import { givenElection } from '../core/shard-names.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { onAbort, untilAborted, within } from '../../runtime/timeouts.ts';
+import type { TrackJob } from '../../schedule/job-attempt.ts';
+import type { ElectionName } from '../core/ids.ts';
+import { MAX_UNFINISHED, UNFINISHED_WORK, type WorkFailure } from '../core/profile.ts';
+import { givenElection } from '../core/shard-names.ts';
 
 /** The default of `graft drain --timeout` too. */
 const DRAIN_WAIT_MS = 60_000;

@@ -1,6 +1,6 @@
-import type { ScheduleStatus } from '../../schedule/core/schedule.js';
-import { firstSchedules, scheduleRank } from '../../schedule/core/schedule-json.js';
-import { MAX_SCHEDULE_PAGE_BYTES } from '../wire/codec.js';
+import type { ScheduleStatus } from '../../schedule/core/schedule.ts';
+import { firstSchedules, scheduleRank } from '../../schedule/core/schedule-json.ts';
+import { MAX_SCHEDULE_PAGE_BYTES } from '../wire/codec.ts';
 
 const PAGE_INTERVAL_MS = 250;
 /** An unchanged status is repeated, since heartbeats get lost and voters keep it in memory only. */

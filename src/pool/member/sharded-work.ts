@@ -1,15 +1,15 @@
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import { AsyncContext } from '../../runtime/async-context.js';
-import { onAbort } from '../../runtime/timeouts.js';
-import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.js';
-import type { Leadership, Work } from '../../runtime/work/leader-task.js';
-import type { ElectionName } from '../core/ids.js';
-import { givenShardName, storedShardName } from '../core/shard-names.js';
-import { compareNames, electionOf, type ShardGroup, shardKeyOf, splitShard, withShardNames } from '../core/shards.js';
-import type { ElectionWork, WorkRegistry } from './election-work.js';
-import type { AnyPoolMember } from './member.js';
-import type { OwnProfile } from './own-profile.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
+import { AsyncContext } from '../../runtime/async-context.ts';
+import { onAbort } from '../../runtime/timeouts.ts';
+import { type LeadOptions, parseLead } from '../../runtime/work/lead-options.ts';
+import type { Leadership, Work } from '../../runtime/work/leader-task.ts';
+import type { ElectionName } from '../core/ids.ts';
+import { givenShardName, storedShardName } from '../core/shard-names.ts';
+import { compareNames, electionOf, type ShardGroup, shardKeyOf, splitShard, withShardNames } from '../core/shards.ts';
+import type { ElectionWork, WorkRegistry } from './election-work.ts';
+import type { AnyPoolMember } from './member.ts';
+import type { OwnProfile } from './own-profile.ts';
 
 /** The argument of a {@link ShardWork}. */
 export interface ShardLeadership extends Leadership {

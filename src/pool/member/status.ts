@@ -1,13 +1,13 @@
 // What a member of a pool reports about itself: its status and its events.
-import type { GraftError, GraftErrorCode } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import type { AttemptEvent } from '../../base/node-events.js';
-import type { OptionNames } from '../../base/options.js';
-import type { WorkState } from '../../base/states.js';
-import type { ScheduleStatus } from '../../schedule/core/schedule.js';
-import type { ElectionName, PoolName } from '../core/ids.js';
-import type { LossReason } from '../core/member-io.js';
-import type { MemberElectionStatus, MemberStatus } from '../core/status.js';
+import type { GraftError, GraftErrorCode } from '../../base/errors.ts';
+import type { Term } from '../../base/messages.ts';
+import type { AttemptEvent } from '../../base/node-events.ts';
+import type { OptionNames } from '../../base/options.ts';
+import type { WorkState } from '../../base/states.ts';
+import type { ScheduleStatus } from '../../schedule/core/schedule.ts';
+import type { ElectionName, PoolName } from '../core/ids.ts';
+import type { LossReason } from '../core/member-io.ts';
+import type { MemberElectionStatus, MemberStatus } from '../core/status.ts';
 
 /** The status of a member at one instant. */
 export interface MembershipStatus extends MemberStatus {

@@ -1,17 +1,17 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { causeText, GraftError } from '../../base/errors.js';
-import { openFailure } from '../../storage/files/denied-access.js';
-import type { BasicFileHandle, LogFileSystem } from '../../storage/files/file-system.js';
-import { logFailure, readIfThere } from '../../storage/files/file-system.js';
-import { makeDirectory, nodeFileSystem } from '../../storage/files/node-file-system.js';
-import { FileLock } from '../../storage/lock/lock.js';
-import { BatchFile, type Corruption, readBatches } from '../../storage/wal/batch-file.js';
-import { GroupCommit } from '../../storage/wal/group-commit.js';
-import type { WriteNumber } from '../core/ids.js';
-import { type JournalHeader, type JournalRecord, VoterDurableState } from '../core/voter/journal.js';
-import { decodeRecords, encodeRecords } from './records.js';
-import type { JournalPorts, VoterJournal } from './voter-journal.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { openFailure } from '../../storage/files/denied-access.ts';
+import type { BasicFileHandle, LogFileSystem } from '../../storage/files/file-system.ts';
+import { logFailure, readIfThere } from '../../storage/files/file-system.ts';
+import { makeDirectory, nodeFileSystem } from '../../storage/files/node-file-system.ts';
+import { FileLock } from '../../storage/lock/lock.ts';
+import { BatchFile, type Corruption, readBatches } from '../../storage/wal/batch-file.ts';
+import { GroupCommit } from '../../storage/wal/group-commit.ts';
+import type { WriteNumber } from '../core/ids.ts';
+import { type JournalHeader, type JournalRecord, VoterDurableState } from '../core/voter/journal.ts';
+import { decodeRecords, encodeRecords } from './records.ts';
+import type { JournalPorts, VoterJournal } from './voter-journal.ts';
 
 const JOURNAL_NAME = 'journal';
 

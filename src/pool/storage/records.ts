@@ -1,7 +1,7 @@
-import { refuse } from '../../wire/fields.js';
-import { readPayload, WireWriter } from '../../wire/protobuf.js';
-import type { JournalHeader, JournalRecord } from '../core/voter/journal.js';
-import * as wire from '../wire/pool.pb.js';
+import { refuse } from '../../wire/fields.ts';
+import { readPayload, WireWriter } from '../../wire/protobuf.ts';
+import type { JournalHeader, JournalRecord } from '../core/voter/journal.ts';
+import * as wire from '../wire/pool.pb.ts';
 
 /** The contents of one write. The first write of a file also has the journal's identity. */
 export interface JournalBatch {

@@ -1,6 +1,6 @@
-import { GraftError } from '../../base/errors.js';
-import type { WriteNumber } from '../core/ids.js';
-import { type JournalHeader, type JournalRecord, VoterDurableState } from '../core/voter/journal.js';
+import { GraftError } from '../../base/errors.ts';
+import type { WriteNumber } from '../core/ids.ts';
+import { type JournalHeader, type JournalRecord, VoterDurableState } from '../core/voter/journal.ts';
 
 /** The callbacks from a journal to its voter. None of them may throw. */
 export interface JournalPorts {

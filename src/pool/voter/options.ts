@@ -1,14 +1,14 @@
-import { checkOptions, invalidOption, type OptionTable } from '../../base/options.js';
-import type { Rng } from '../../base/random.js';
-import { type Clock, systemClock } from '../../runtime/clock.js';
-import { type LoggerLike, lineWriter, type NestLogger, type WriteLine } from '../../runtime/logger.js';
-import type { Runtime } from '../../runtime/runtime.js';
-import { type FoundingMark, FoundingMarkFile } from '../../storage/files/founding-mark.js';
-import type { ChannelDriver } from '../../transport/channel-driver.js';
-import { parseDriver, runtimeOf } from '../channel.js';
-import { parseVoterSettings, VOTER_OPTIONS, type VoterOptions, type VoterSettings } from '../core/options.js';
-import { DirectoryJournal } from '../storage/directory-journal.js';
-import type { VoterJournal } from '../storage/voter-journal.js';
+import { checkOptions, invalidOption, type OptionTable } from '../../base/options.ts';
+import type { Rng } from '../../base/random.ts';
+import { type Clock, systemClock } from '../../runtime/clock.ts';
+import { type LoggerLike, lineWriter, type NestLogger, type WriteLine } from '../../runtime/logger.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import { type FoundingMark, FoundingMarkFile } from '../../storage/files/founding-mark.ts';
+import type { ChannelDriver } from '../../transport/channel-driver.ts';
+import { parseDriver, runtimeOf } from '../channel.ts';
+import { parseVoterSettings, VOTER_OPTIONS, type VoterOptions, type VoterSettings } from '../core/options.ts';
+import { DirectoryJournal } from '../storage/directory-journal.ts';
+import type { VoterJournal } from '../storage/voter-journal.ts';
 
 /** The options of `Voter.start`. */
 export interface VoterStartOptions extends VoterOptions {

@@ -1,8 +1,8 @@
-import type { ElectionName, PoolName, Session } from '../core/ids.js';
-import type { Frame } from '../core/messages.js';
-import { isOfLiveGroup, ORPHANED_FOR_MS } from '../core/orphans.js';
-import type { PoolStatus } from '../core/status.js';
-import type { VoterRules } from '../core/voter/voter-rules.js';
+import type { ElectionName, PoolName, Session } from '../core/ids.ts';
+import type { Frame } from '../core/messages.ts';
+import { isOfLiveGroup, ORPHANED_FOR_MS } from '../core/orphans.ts';
+import type { PoolStatus } from '../core/status.ts';
+import type { VoterRules } from '../core/voter/voter-rules.ts';
 
 /**
  * Finds the orphaned elections of each pool. The rules forget an election together with its last candidate, so this
@@ -73,9 +73,8 @@ class UnreleasedElections {
     const former = this.#sessions.get(election);
     if (former === session) return;
     if (former !== undefined) this.release(election, former);
-    const holder = this.#holders.get(session) ?? { elections: new Set(), lastHeartbeatMs: nowMs };
+    const holder = this.#holders.getOrInsertComputed(session, () => ({ elections: new Set(), lastHeartbeatMs: nowMs }));
     holder.elections.add(election);
-    this.#holders.set(session, holder);
     this.#sessions.set(election, session);
     this.#evict(nowMs);
   }

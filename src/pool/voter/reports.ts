@@ -1,11 +1,11 @@
-import type { NodeId } from '../../base/names.js';
-import { VERSION } from '../../version.js';
-import type { ElectionName, PoolName, Session } from '../core/ids.js';
-import { MAX_ORPHANED } from '../core/orphans.js';
-import type { ReportedMember } from '../core/profile.js';
-import { MAX_GROUPS } from '../core/shards.js';
-import type { PoolStatus, VoterStatus } from '../core/status.js';
-import type { VoterRules } from '../core/voter/voter-rules.js';
+import type { NodeId } from '../../base/names.ts';
+import { VERSION } from '../../version.ts';
+import type { ElectionName, PoolName, Session } from '../core/ids.ts';
+import { MAX_ORPHANED } from '../core/orphans.ts';
+import type { ReportedMember } from '../core/profile.ts';
+import { MAX_GROUPS } from '../core/shards.ts';
+import type { PoolStatus, VoterStatus } from '../core/status.ts';
+import type { VoterRules } from '../core/voter/voter-rules.ts';
 import {
   type ElectionReport,
   type LeadersReport,
@@ -13,7 +13,7 @@ import {
   MAX_REPORTED,
   type PoolReport,
   type Report,
-} from '../wire/codec.js';
+} from '../wire/codec.ts';
 
 /** The fraction of a voter's time that queries may take, and their maximum burst. */
 const TIME_SHARE = 0.05;

@@ -3,11 +3,11 @@ import {
   parseRelayedSchedules,
   type RelayedSchedule,
   withoutRuns,
-} from '../../schedule/core/schedule-json.js';
-import { isElectionName, type PoolName } from '../core/ids.js';
-import type { Frame } from '../core/messages.js';
-import type { VoterRules } from '../core/voter/voter-rules.js';
-import { MAX_SCHEDULE_PAGE_BYTES, payloadRoom, type Report } from '../wire/codec.js';
+} from '../../schedule/core/schedule-json.ts';
+import { isElectionName, type PoolName } from '../core/ids.ts';
+import type { Frame } from '../core/messages.ts';
+import type { VoterRules } from '../core/voter/voter-rules.ts';
+import { MAX_SCHEDULE_PAGE_BYTES, payloadRoom, type Report } from '../wire/codec.ts';
 
 /** For all pools together. Beyond it, the status that was received longest ago is dropped. */
 const MAX_CACHED = 20_000;

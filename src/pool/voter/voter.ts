@@ -1,29 +1,29 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { GraftError, type GraftErrorCode } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import { notConstructible } from '../../base/options.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { Listener } from '../../runtime/events.js';
-import { drawIncarnation } from '../../runtime/process-identity.js';
-import { Reporter } from '../../runtime/reporter.js';
-import { StepLoop } from '../../runtime/step-loop.js';
-import { FoundingWatch } from '../../storage/files/founding-watch.js';
-import { AMONG_VOTERS, OF_ALL_POOLS, openPoolChannel, type PoolChannel, poolOf, toMember } from '../channel.js';
-import type { WriteNumber } from '../core/ids.js';
-import type { Introduction, PoolMessage, VoterPresence } from '../core/messages.js';
-import { intervalsOf } from '../core/options.js';
-import { introductionOf } from '../core/reconfiguration/voter-sets.js';
-import type { VoterStatus } from '../core/status.js';
-import { CloneDetector } from '../core/voter/clone-detector.js';
-import type { JournalRecord, VoterDurableState } from '../core/voter/journal.js';
-import type { VoterEffect, VoterInput } from '../core/voter/voter-io.js';
-import { VoterRules } from '../core/voter/voter-rules.js';
-import type { VoterJournal } from '../storage/voter-journal.js';
-import { type ControlMessage, type PoolQuestion, triggerEnvelope } from '../wire/codec.js';
-import { parseVoterOptions, type VoterStartOptions, type VoterStartSettings } from './options.js';
-import { OrphanTracker } from './orphan-tracker.js';
-import { ReportBuilder } from './reports.js';
-import { ScheduleCache } from './schedule-cache.js';
+import { GraftError, type GraftErrorCode } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import { notConstructible } from '../../base/options.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { Listener } from '../../runtime/events.ts';
+import { drawIncarnation } from '../../runtime/process-identity.ts';
+import { Reporter } from '../../runtime/reporter.ts';
+import { StepLoop } from '../../runtime/step-loop.ts';
+import { FoundingWatch } from '../../storage/files/founding-watch.ts';
+import { AMONG_VOTERS, OF_ALL_POOLS, openPoolChannel, type PoolChannel, poolOf, toMember } from '../channel.ts';
+import type { WriteNumber } from '../core/ids.ts';
+import type { Introduction, PoolMessage, VoterPresence } from '../core/messages.ts';
+import { intervalsOf } from '../core/options.ts';
+import { introductionOf } from '../core/reconfiguration/voter-sets.ts';
+import type { VoterStatus } from '../core/status.ts';
+import { CloneDetector } from '../core/voter/clone-detector.ts';
+import type { JournalRecord, VoterDurableState } from '../core/voter/journal.ts';
+import type { VoterEffect, VoterInput } from '../core/voter/voter-io.ts';
+import { VoterRules } from '../core/voter/voter-rules.ts';
+import type { VoterJournal } from '../storage/voter-journal.ts';
+import { type ControlMessage, type PoolQuestion, triggerEnvelope } from '../wire/codec.ts';
+import { parseVoterOptions, type VoterStartOptions, type VoterStartSettings } from './options.ts';
+import { OrphanTracker } from './orphan-tracker.ts';
+import { ReportBuilder } from './reports.ts';
+import { ScheduleCache } from './schedule-cache.ts';
 
 /** The events of a voter. */
 export interface VoterEvents {

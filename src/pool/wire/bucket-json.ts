@@ -1,15 +1,15 @@
 // The JSON that a pool on JetStream keeps in its bucket, and that its members exchange. Operators can read it with any
 // key-value client. Every decoder returns `undefined` for invalid input.
 
-import { fieldsOf, isCount, type JsonObject, readValidItems, tryParseJson } from '../../base/json.js';
-import type { Term } from '../../base/messages.js';
-import { isNodeId, type NodeId } from '../../base/names.js';
-import { sanitizeRemoteText } from '../../base/printable.js';
-import { MAX_TIMING_MS } from '../../base/timings.js';
-import type { ScheduleStatus } from '../../schedule/core/schedule.js';
-import { readListedSchedules } from '../../schedule/core/schedule-json.js';
-import { readTriggerOutcome, readTriggerRequest } from '../../schedule/core/trigger.js';
-import { type ElectionName, isElectionName, type Session } from '../core/ids.js';
+import { fieldsOf, isCount, type JsonObject, readValidItems, tryParseJson } from '../../base/json.ts';
+import type { Term } from '../../base/messages.ts';
+import { isNodeId, type NodeId } from '../../base/names.ts';
+import { sanitizeRemoteText } from '../../base/printable.ts';
+import { MAX_TIMING_MS } from '../../base/timings.ts';
+import type { ScheduleStatus } from '../../schedule/core/schedule.ts';
+import { readListedSchedules } from '../../schedule/core/schedule-json.ts';
+import { readTriggerOutcome, readTriggerRequest } from '../../schedule/core/trigger.ts';
+import { type ElectionName, isElectionName, type Session } from '../core/ids.ts';
 import type {
   ElectionRecord,
   IdentityRecord,
@@ -19,17 +19,17 @@ import type {
   ReleasedElection,
   SessionRecord,
   ShardCount,
-} from '../core/jetstream/records.js';
-import { MAX_CLAIMS } from '../core/messages.js';
+} from '../core/jetstream/records.ts';
+import { MAX_CLAIMS } from '../core/messages.ts';
 import {
   limitProfile,
   MAX_FAILURES,
   MAX_METADATA_LENGTH,
   type MemberProfile,
   type WorkFailure,
-} from '../core/profile.js';
-import { isShardName, MAX_GROUPS, MAX_REFUSED, MAX_SHARD_NAMES, MAX_SHARDS, type ShardGroup } from '../core/shards.js';
-import type { PoolTrigger, PoolTriggerResponse } from './codec.js';
+} from '../core/profile.ts';
+import { isShardName, MAX_GROUPS, MAX_REFUSED, MAX_SHARD_NAMES, MAX_SHARDS, type ShardGroup } from '../core/shards.ts';
+import type { PoolTrigger, PoolTriggerResponse } from './codec.ts';
 
 /** The inbox shared by all members of a pool; see `BucketContext`. */
 export const MEMBERS_EAR = 'members';

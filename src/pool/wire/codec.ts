@@ -1,15 +1,15 @@
 // Encodes and decodes the messages of a pool with voters, and defines its control messages.
-import type { Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { TriggerOutcome, TriggerRequest } from '../../schedule/core/trigger.js';
-import { checkPayloadLength, refuse } from '../../wire/fields.js';
-import { readPayload, WireWriter } from '../../wire/protobuf.js';
-import type { ElectionName, PoolName, Session } from '../core/ids.js';
-import { MAX_CLAIMS, type PoolMessage, type VoterList } from '../core/messages.js';
-import type { LeadingMember, ReportedMember } from '../core/profile.js';
-import { MAX_GROUPS, MAX_REFUSED, MAX_SHARD_NAMES, MAX_SHARDS } from '../core/shards.js';
-import type { ShardSpread, VoterMembershipKind } from '../core/status.js';
-import * as wire from './pool.pb.js';
+import type { Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { TriggerOutcome, TriggerRequest } from '../../schedule/core/trigger.ts';
+import { checkPayloadLength, refuse } from '../../wire/fields.ts';
+import { readPayload, WireWriter } from '../../wire/protobuf.ts';
+import type { ElectionName, PoolName, Session } from '../core/ids.ts';
+import { MAX_CLAIMS, type PoolMessage, type VoterList } from '../core/messages.ts';
+import type { LeadingMember, ReportedMember } from '../core/profile.ts';
+import { MAX_GROUPS, MAX_REFUSED, MAX_SHARD_NAMES, MAX_SHARDS } from '../core/shards.ts';
+import type { ShardSpread, VoterMembershipKind } from '../core/status.ts';
+import * as wire from './pool.pb.ts';
 
 /**
  * An operator's query to the voters: about one pool on that pool's subject, about all pools on the subject between

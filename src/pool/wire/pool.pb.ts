@@ -1,7 +1,7 @@
 // Generated from proto/pool.proto by `npm run generate`. Do not edit.
-import { isElectionName, isPoolName } from '../core/ids.js';
-import { readEnum, readId, readInteger, readPositive, refuse } from '../../wire/fields.js';
-import type { WireInteger, WireReader, WireWriter } from '../../wire/protobuf.js';
+import { isElectionName, isPoolName } from '../core/ids.ts';
+import { readEnum, readId, readInteger, readPositive, refuse } from '../../wire/fields.ts';
+import type { WireInteger, WireReader, WireWriter } from '../../wire/protobuf.ts';
 
 export const CLAIM_KINDS = ['waits', 'stands', 'leads', 'leaves'] as const;
 

@@ -1,20 +1,20 @@
-import type { BackupProgress, SnapshotStream } from '../../base/backups.js';
-import { GraftError } from '../../base/errors.js';
-import type { ClusterName } from '../../base/names.js';
-import { type OptionTable, ofType, oneOf } from '../../base/options.js';
-import { diagnose } from '../../base/remedies.js';
-import type { Waiting, WaitingGroups } from '../../runtime/timeouts.js';
-import type { SeatList } from '../core/membership/seats.js';
-import type { RaftGroup } from '../core/raft/raft-group.js';
-import type { LogIndex } from '../core/replication/log.js';
-import type { CapturedState } from '../machine/persistence.js';
-import { UNREPEATABLE_ADVICE } from '../machine/persistent/database-view.js';
-import { checkRepeated, encodeStateViews } from '../machine/state-stream.js';
-import type { Reads } from '../requests/reads.js';
-import type { SnapshotDeps } from '../snapshots/snapshots.js';
-import { frameState, StateDigest, type StateFrame } from '../storage/snapshot-format.js';
-import { decodeStateHeader, encodeStateHeader, formatOf, type StateHeader } from '../wire/codec.js';
-import { ByteQueue } from '../wire/state-chunks.js';
+import type { BackupProgress, SnapshotStream } from '../../base/backups.ts';
+import { GraftError } from '../../base/errors.ts';
+import type { ClusterName } from '../../base/names.ts';
+import { type OptionTable, ofType, oneOf } from '../../base/options.ts';
+import { diagnose } from '../../base/remedies.ts';
+import type { Waiting, WaitingGroups } from '../../runtime/timeouts.ts';
+import type { SeatList } from '../core/membership/seats.ts';
+import type { RaftGroup } from '../core/raft/raft-group.ts';
+import type { LogIndex } from '../core/replication/log.ts';
+import type { CapturedState } from '../machine/persistence.ts';
+import { UNREPEATABLE_ADVICE } from '../machine/persistent/database-view.ts';
+import { checkRepeated, encodeStateViews } from '../machine/state-stream.ts';
+import type { Reads } from '../requests/reads.ts';
+import type { SnapshotDeps } from '../snapshots/snapshots.ts';
+import { frameState, StateDigest, type StateFrame } from '../storage/snapshot-format.ts';
+import { decodeStateHeader, encodeStateHeader, formatOf, type StateHeader } from '../wire/codec.ts';
+import { ByteQueue } from '../wire/state-chunks.ts';
 
 /** The options of `Replica.snapshot`. */
 export interface SnapshotOptions extends Waiting {

@@ -1,21 +1,21 @@
 import { createHash } from 'node:crypto';
-import { GraftError } from '../../base/errors.js';
-import type { ClusterName, NodeId } from '../../base/names.js';
-import { diagnose } from '../../base/remedies.js';
-import type { RosterMember } from '../../election/core/seats.js';
-import { systemClock } from '../../runtime/clock.js';
-import { warn } from '../../runtime/warnings.js';
-import { rosterOf } from '../core/membership/roster.js';
-import type { SeatList } from '../core/membership/seats.js';
-import { isUnfinishedRestore, type RecoveryPlan, recoveryRecords } from '../core/raft/recovery.js';
-import { HELD, REPLACED } from '../core/raft/succession.js';
-import type { LogIndex } from '../core/replication/log.js';
-import { quarantineWarning } from '../log/quarantine.js';
-import { drawStorageId, type LogContent, readContent } from '../log/replica-log.js';
-import { parseStorage, type ReplicationOptions } from '../options.js';
-import type { LogOwner, StoredLog } from '../storage/log-storage.js';
-import type { SnapshotFile } from '../storage/snapshot-format.js';
-import { snapshotStreamsOf, withSnapshot } from '../storage/snapshot-streams.js';
+import { GraftError } from '../../base/errors.ts';
+import type { ClusterName, NodeId } from '../../base/names.ts';
+import { diagnose } from '../../base/remedies.ts';
+import type { RosterMember } from '../../election/core/seats.ts';
+import { systemClock } from '../../runtime/clock.ts';
+import { warn } from '../../runtime/warnings.ts';
+import { rosterOf } from '../core/membership/roster.ts';
+import type { SeatList } from '../core/membership/seats.ts';
+import { isUnfinishedRestore, type RecoveryPlan, recoveryRecords } from '../core/raft/recovery.ts';
+import { HELD, REPLACED } from '../core/raft/succession.ts';
+import type { LogIndex } from '../core/replication/log.ts';
+import { quarantineWarning } from '../log/quarantine.ts';
+import { drawStorageId, type LogContent, readContent } from '../log/replica-log.ts';
+import { parseStorage, type ReplicationOptions } from '../options.ts';
+import type { LogOwner, StoredLog } from '../storage/log-storage.ts';
+import type { SnapshotFile } from '../storage/snapshot-format.ts';
+import { snapshotStreamsOf, withSnapshot } from '../storage/snapshot-streams.ts';
 
 /** The log to recover, and the clock and randomness for it. */
 export type RecoveryTarget = Pick<ReplicationOptions, 'directory' | 'storage' | 'clock' | 'rng'>;

@@ -1,15 +1,15 @@
-import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../../base/names.js';
-import { checkOptions, type OptionTable, ofType, required } from '../../base/options.js';
-import type { Rng } from '../../base/random.js';
-import type { Clock } from '../../runtime/clock.js';
-import { CLOCK, RNG } from '../../runtime/runtime.js';
-import { openFailure } from '../../storage/files/denied-access.js';
-import { unlessMissing } from '../../storage/files/file-system.js';
-import { giveAwayDirectory } from '../../storage/files/ownership.js';
-import type { LogStorage } from '../storage/log-storage.js';
-import { snapshotStreamsOf, writeSnapshot } from '../storage/snapshot-streams.js';
-import { type BackupSummary, inspectBackup, type OpenBackup, openBackup } from './backup-reader.js';
-import { idsIn, RecoveringLog, type Recovery } from './recovering-log.js';
+import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../../base/names.ts';
+import { checkOptions, type OptionTable, ofType, required } from '../../base/options.ts';
+import type { Rng } from '../../base/random.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { CLOCK, RNG } from '../../runtime/runtime.ts';
+import { openFailure } from '../../storage/files/denied-access.ts';
+import { unlessMissing } from '../../storage/files/file-system.ts';
+import { giveAwayDirectory } from '../../storage/files/ownership.ts';
+import type { LogStorage } from '../storage/log-storage.ts';
+import { snapshotStreamsOf, writeSnapshot } from '../storage/snapshot-streams.ts';
+import { type BackupSummary, inspectBackup, type OpenBackup, openBackup } from './backup-reader.ts';
+import { idsIn, RecoveringLog, type Recovery } from './recovering-log.ts';
 
 // Operations on a closed log that make it the only member of a new cluster (docs/internals/replication.md, rule 43,
 // recovery). What is written is decided in replica/core/raft/recovery.ts.

@@ -1,17 +1,17 @@
-import { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import { type ReplicaStatus, SHORTAGES } from '../../base/states.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { RaftGroup } from '../core/raft/raft-group.js';
-import { SHORTAGE } from '../core/replication/disk-budget.js';
-import type { LogIndex, LogPosition } from '../core/replication/log.js';
-import type { ReplicaMessage } from '../core/replication/messages.js';
-import { HEAP_SHORTAGE, hasBudget, heapFull, type ReplicaLimits } from '../limits/limits.js';
-import { type LinkWindow, linkWindowOf } from '../limits/link-window.js';
-import type { ReplicaLog } from '../log/replica-log.js';
-import type { Backlog } from './disk-guard.js';
-import { type ReplicaSpace, RUNBOOK } from './disk-space.js';
-import { ProposalWindow, type WindowDeps } from './proposal-window.js';
+import { GraftError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import { type ReplicaStatus, SHORTAGES } from '../../base/states.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { RaftGroup } from '../core/raft/raft-group.ts';
+import { SHORTAGE } from '../core/replication/disk-budget.ts';
+import type { LogIndex, LogPosition } from '../core/replication/log.ts';
+import type { ReplicaMessage } from '../core/replication/messages.ts';
+import { HEAP_SHORTAGE, hasBudget, heapFull, type ReplicaLimits } from '../limits/limits.ts';
+import { type LinkWindow, linkWindowOf } from '../limits/link-window.ts';
+import type { ReplicaLog } from '../log/replica-log.ts';
+import type { Backlog } from './disk-guard.ts';
+import { type ReplicaSpace, RUNBOOK } from './disk-space.ts';
+import { ProposalWindow, type WindowDeps } from './proposal-window.ts';
 
 /** The size of a map. Unlike other state machines, a map knows which commands add to it, so only those are refused. */
 export interface SizedMap {

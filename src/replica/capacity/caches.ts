@@ -1,12 +1,12 @@
-import type { Footprint } from '../../base/host-vitals.js';
-import type { RaftGroup } from '../core/raft/raft-group.js';
-import type { Reclaimable } from '../limits/limits.js';
-import type { ReplicaLog } from '../log/replica-log.js';
-import type { ApplyQueue } from '../machine/apply-queue.js';
-import type { Checksums } from '../machine/checksums.js';
-import type { Compactor } from '../snapshots/compactor.js';
-import type { MachineSize } from './backpressure.js';
-import type { Guard } from './disk-guard.js';
+import type { Footprint } from '../../base/host-vitals.ts';
+import type { RaftGroup } from '../core/raft/raft-group.ts';
+import type { Reclaimable } from '../limits/limits.ts';
+import type { ReplicaLog } from '../log/replica-log.ts';
+import type { ApplyQueue } from '../machine/apply-queue.ts';
+import type { Checksums } from '../machine/checksums.ts';
+import type { Compactor } from '../snapshots/compactor.ts';
+import type { MachineSize } from './backpressure.ts';
+import type { Guard } from './disk-guard.ts';
 
 interface CacheDeps extends MachineSize {
   readonly group: RaftGroup;

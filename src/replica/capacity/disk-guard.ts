@@ -1,7 +1,7 @@
-import { budgetOf, type DiskBudget, type DiskVerdict, logLimitsOf, SHORTAGE } from '../core/replication/disk-budget.js';
-import type { Compactor, OwnDiskPort, SharedDiskPort, TakenSnapshot } from '../snapshots/compactor.js';
-import type { SnapshotDeps } from '../snapshots/snapshots.js';
-import type { LogVolume } from '../storage/log-storage.js';
+import { budgetOf, type DiskBudget, type DiskVerdict, logLimitsOf, SHORTAGE } from '../core/replication/disk-budget.ts';
+import type { Compactor, OwnDiskPort, SharedDiskPort, TakenSnapshot } from '../snapshots/compactor.ts';
+import type { SnapshotDeps } from '../snapshots/snapshots.ts';
+import type { LogVolume } from '../storage/log-storage.ts';
 
 export interface DiskGuardDeps extends Pick<SnapshotDeps, 'clock' | 'group' | 'log' | 'reporter' | 'persistence'> {
   readonly compactor: Compactor;

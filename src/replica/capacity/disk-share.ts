@@ -1,11 +1,11 @@
-import { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import { BACKOFF_MS } from '../core/raft/snapshots/snapshot-io.js';
-import type { CopySize } from '../core/replication/cleaning.js';
-import { type DiskVerdict, SHORTAGE } from '../core/replication/disk-budget.js';
-import type { SharedDiskPort, TakenSnapshot } from '../snapshots/compactor.js';
-import type { Backlog, Guard } from './disk-guard.js';
-import { type DiskSpaceDeps, HandOver, type ReplicaSpace, RUNBOOK, usageStatus } from './disk-space.js';
+import { GraftError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import { BACKOFF_MS } from '../core/raft/snapshots/snapshot-io.ts';
+import type { CopySize } from '../core/replication/cleaning.ts';
+import { type DiskVerdict, SHORTAGE } from '../core/replication/disk-budget.ts';
+import type { SharedDiskPort, TakenSnapshot } from '../snapshots/compactor.ts';
+import type { Backlog, Guard } from './disk-guard.ts';
+import { type DiskSpaceDeps, HandOver, type ReplicaSpace, RUNBOOK, usageStatus } from './disk-space.ts';
 
 /** A disk that many replicas share, with one guard for all of them. */
 export interface SharedDisk extends Pick<SharedDiskPort, 'isReachable' | 'withRoom'> {

@@ -1,13 +1,13 @@
-import type { NodeId } from '../../base/names.js';
-import type { ReplicaStatus } from '../../base/states.js';
-import { instantOf, type Timer } from '../../runtime/clock.js';
-import type { Reporter } from '../../runtime/reporter.js';
-import { quorumShortage, SHORTAGE } from '../core/replication/disk-budget.js';
-import type { SpaceNotice } from '../core/replication/messages.js';
-import type { SpaceDemand } from '../limits/database-space.js';
-import type { ReplicaLimits } from '../limits/limits.js';
-import type { ReplicaChannel } from '../peers/replica-channel.js';
-import { DiskGuard, type DiskGuardDeps, type Guard, type MeasuringGuard } from './disk-guard.js';
+import type { NodeId } from '../../base/names.ts';
+import type { ReplicaStatus } from '../../base/states.ts';
+import { instantOf, type Timer } from '../../runtime/clock.ts';
+import type { Reporter } from '../../runtime/reporter.ts';
+import { quorumShortage, SHORTAGE } from '../core/replication/disk-budget.ts';
+import type { SpaceNotice } from '../core/replication/messages.ts';
+import type { SpaceDemand } from '../limits/database-space.ts';
+import type { ReplicaLimits } from '../limits/limits.ts';
+import type { ReplicaChannel } from '../peers/replica-channel.ts';
+import { DiskGuard, type DiskGuardDeps, type Guard, type MeasuringGuard } from './disk-guard.ts';
 
 export interface DiskSpaceDeps extends DiskGuardDeps {
   readonly channel: Pick<ReplicaChannel, 'send'>;

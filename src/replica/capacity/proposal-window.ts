@@ -1,5 +1,5 @@
-import type { Clock } from '../../runtime/clock.js';
-import { ApplyCost, type ApplyLoad, MAX_BATCH_COMMANDS } from '../limits/apply-load.js';
+import type { Clock } from '../../runtime/clock.ts';
+import { ApplyCost, type ApplyLoad, MAX_BATCH_COMMANDS } from '../limits/apply-load.ts';
 
 export interface WindowDeps {
   readonly clock: Pick<Clock, 'nowMs'>;

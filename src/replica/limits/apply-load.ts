@@ -1,5 +1,5 @@
-import type { Clock } from '../../runtime/clock.js';
-import type { BeatRoundTrips, LinkWindow } from './link-window.js';
+import type { Clock } from '../../runtime/clock.ts';
+import type { BeatRoundTrips, LinkWindow } from './link-window.ts';
 
 /** Refusals count as an overload once they have gone on for `afterMs`, and until there has been none for `untilMs`. */
 const OVERLOAD = { afterMs: 1_000, untilMs: 3_000 } as const;

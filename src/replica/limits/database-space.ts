@@ -1,4 +1,4 @@
-import type { DiskVerdict } from '../core/replication/disk-budget.js';
+import type { DiskVerdict } from '../core/replication/disk-budget.ts';
 
 export interface SizedDatabase {
   /** The size of the database, which a snapshot needs again on the same disk. */

@@ -1,11 +1,11 @@
-import { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import type { Clock } from '../../runtime/clock.js';
-import { Permits } from '../../runtime/concurrency.js';
-import { nextTurn } from '../../runtime/timeouts.js';
-import { ApplyLoad } from './apply-load.js';
-import { DatabaseSpace } from './database-space.js';
-import { TransferPermits } from './transfer-permits.js';
+import { GraftError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { Permits } from '../../runtime/concurrency.ts';
+import { nextTurn } from '../../runtime/timeouts.ts';
+import { ApplyLoad } from './apply-load.ts';
+import { DatabaseSpace } from './database-space.ts';
+import { TransferPermits } from './transfer-permits.ts';
 
 /** How long entries are applied before the event loop gets a turn. */
 export const APPLY_TURN_MS = 5;

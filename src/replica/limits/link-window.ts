@@ -1,5 +1,5 @@
-import type { NodeId } from '../../base/names.js';
-import type { Clock } from '../../runtime/clock.js';
+import type { NodeId } from '../../base/names.ts';
+import type { Clock } from '../../runtime/clock.ts';
 
 /** What a host knows from its beats. */
 export interface BeatRoundTrips {

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/names.js';
+import type { NodeId } from '../../base/names.ts';
 
 /** The right to send a snapshot, or a place in the queue for it. */
 export interface TransferPermit {
@@ -41,7 +41,7 @@ export class TransferPermits {
 
   /** Transfers that are `resuming` go first, since they hold files open on both sides. */
   request(to: NodeId, queue: 'beginning' | 'resuming'): TransferPermit {
-    const receiver: Receiver = this.#receivers.get(to) ?? { held: 0, resuming: new Set(), beginning: new Set() };
+    const receiver = this.#receivers.getOrInsert(to, { held: 0, resuming: new Set(), beginning: new Set() });
     const { promise: settled, resolve: settle } = Promise.withResolvers<void>();
     const setHeld = (isHeld: boolean): void => {
       const change = Number(isHeld) - Number(permit.isHeld);
@@ -57,7 +57,6 @@ export class TransferPermits {
       this.#grantFree();
     };
     const permit = { isHeld: false, settled, release };
-    this.#receivers.set(to, receiver);
     receiver[queue].add(grant);
     this.#grantFree();
     return permit;

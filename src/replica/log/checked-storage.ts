@@ -1,6 +1,6 @@
 import { types } from 'node:util';
-import { causeText, GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
 import {
   hardStateOf,
   type LogEntry,
@@ -8,8 +8,8 @@ import {
   type LogRecord,
   type LogSnapshot,
   withHiddenGrant,
-} from '../core/replication/log.js';
-import { describeRefused, isThenable } from '../state-machine.js';
+} from '../core/replication/log.ts';
+import { describeRefused, isThenable } from '../state-machine.ts';
 import type {
   LogPorts,
   LogStorage,
@@ -17,8 +17,8 @@ import type {
   SnapshotReader,
   SnapshotStreams,
   StoredLog,
-} from '../storage/log-storage.js';
-import { SegmentedLog } from '../storage/segmented-log.js';
+} from '../storage/log-storage.ts';
+import { SegmentedLog } from '../storage/segmented-log.ts';
 
 /**
  * Wraps a user's `LogStorage`. Its errors get the codes of disk errors, so that they are not taken for bugs of this

@@ -1,11 +1,11 @@
-import type { GraftError } from '../../base/errors.js';
-import type { WriteNumber } from '../../base/messages.js';
-import { watchForStall } from '../../election/node/log-writer.js';
-import type { Timer } from '../../runtime/clock.js';
-import type { Reporter } from '../../runtime/reporter.js';
-import type { LoopHandle } from '../../runtime/step-loop.js';
-import type { LogRecord } from '../core/replication/log.js';
-import type { ReplicaLog } from './replica-log.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { WriteNumber } from '../../base/messages.ts';
+import { watchForStall } from '../../election/node/log-writer.ts';
+import type { Timer } from '../../runtime/clock.ts';
+import type { Reporter } from '../../runtime/reporter.ts';
+import type { LoopHandle } from '../../runtime/step-loop.ts';
+import type { LogRecord } from '../core/replication/log.ts';
+import type { ReplicaLog } from './replica-log.ts';
 
 interface PendingWriteDeps {
   readonly log: ReplicaLog;

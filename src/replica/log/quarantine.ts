@@ -1,12 +1,12 @@
-import type { GraftError } from '../../base/errors.js';
-import type { WriteNumber } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import { diagnose } from '../../base/remedies.js';
-import { rosterOf } from '../core/membership/roster.js';
-import type { Quarantine, SeatList } from '../core/membership/seats.js';
-import type { RaftEffect } from '../core/raft/raft-io.js';
-import type { LogRecord } from '../core/replication/log.js';
-import type { LogPorts, LogStorage } from '../storage/log-storage.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { WriteNumber } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import { diagnose } from '../../base/remedies.ts';
+import { rosterOf } from '../core/membership/roster.ts';
+import type { Quarantine, SeatList } from '../core/membership/seats.ts';
+import type { RaftEffect } from '../core/raft/raft-io.ts';
+import type { LogRecord } from '../core/replication/log.ts';
+import type { LogPorts, LogStorage } from '../storage/log-storage.ts';
 
 // A replica that has closed with REPLICA_DIVERGED or ENTRIES_LOST stores that verdict (docs/internals/replication.md, rule 47,
 // checksums). It is part of the stored configuration, so it works on any storage of format 2, survives compaction, and ends

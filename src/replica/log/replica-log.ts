@@ -1,17 +1,17 @@
-import { causeText, GraftError } from '../../base/errors.js';
-import type { WriteNumber } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { Rng } from '../../base/random.js';
-import { diagnose, diagnosisOf } from '../../base/remedies.js';
-import type { Timers } from '../../runtime/clock.js';
-import type { ConfigurationEntry } from '../core/membership/configuration.js';
-import { rosterOf } from '../core/membership/roster.js';
-import type { Quarantine, SeatList } from '../core/membership/seats.js';
-import { isUnfinishedRestore } from '../core/raft/recovery.js';
-import { REPLACED } from '../core/raft/succession.js';
-import { DurableLog, type LogOutline } from '../core/replication/durable-log.js';
-import type { LogEntry, LogIndex, LogPosition, LogRecord } from '../core/replication/log.js';
-import { openLog, type RecoveredLog } from '../core/replication/log-view.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import type { WriteNumber } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { Rng } from '../../base/random.ts';
+import { diagnose, diagnosisOf } from '../../base/remedies.ts';
+import type { Timers } from '../../runtime/clock.ts';
+import type { ConfigurationEntry } from '../core/membership/configuration.ts';
+import { rosterOf } from '../core/membership/roster.ts';
+import type { Quarantine, SeatList } from '../core/membership/seats.ts';
+import { isUnfinishedRestore } from '../core/raft/recovery.ts';
+import { REPLACED } from '../core/raft/succession.ts';
+import { DurableLog, type LogOutline } from '../core/replication/durable-log.ts';
+import type { LogEntry, LogIndex, LogPosition, LogRecord } from '../core/replication/log.ts';
+import { openLog, type RecoveredLog } from '../core/replication/log-view.ts';
 import type {
   LogStorage,
   LogVolume,
@@ -20,10 +20,10 @@ import type {
   SnapshotStreams,
   SnapshotWriter,
   StoredLog,
-} from '../storage/log-storage.js';
-import { snapshotStreamsOf, withSnapshot } from '../storage/snapshot-streams.js';
-import { votersIn } from '../wire/state-chunks.js';
-import { quarantined, storeQuarantine, WriteNumbers, withoutQuarantine } from './quarantine.js';
+} from '../storage/log-storage.ts';
+import { snapshotStreamsOf, withSnapshot } from '../storage/snapshot-streams.ts';
+import { votersIn } from '../wire/state-chunks.ts';
+import { quarantined, storeQuarantine, WriteNumbers, withoutQuarantine } from './quarantine.ts';
 
 export interface ReplicaLogOptions {
   readonly storage: LogStorage;

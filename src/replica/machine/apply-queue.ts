@@ -1,12 +1,12 @@
-import { GraftError } from '../../base/errors.js';
-import { bindContext } from '../../runtime/async-context.js';
-import type { Clock } from '../../runtime/clock.js';
-import { untilAborted } from '../../runtime/timeouts.js';
-import type { RaftGroup } from '../core/raft/raft-group.js';
-import type { LogEntry, LogIndex } from '../core/replication/log.js';
-import { APPLY_TURN_MS, type ReplicaLimits } from '../limits/limits.js';
-import { READ_BYTES, type ReplicaLog } from '../log/replica-log.js';
-import type { ReplicatedState } from './replicated-state.js';
+import { GraftError } from '../../base/errors.ts';
+import { bindContext } from '../../runtime/async-context.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { untilAborted } from '../../runtime/timeouts.ts';
+import type { RaftGroup } from '../core/raft/raft-group.ts';
+import type { LogEntry, LogIndex } from '../core/replication/log.ts';
+import { APPLY_TURN_MS, type ReplicaLimits } from '../limits/limits.ts';
+import { READ_BYTES, type ReplicaLog } from '../log/replica-log.ts';
+import type { ReplicatedState } from './replicated-state.ts';
 
 export interface ApplyQueueDeps {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer' | 'afterPendingInput'>;

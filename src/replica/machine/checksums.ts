@@ -1,9 +1,9 @@
-import { causeText, GraftError } from '../../base/errors.js';
-import type { LogIndex } from '../core/replication/log.js';
-import type { Checksum } from '../core/replication/messages.js';
-import { describeRefused, type StateMachine } from '../state-machine.js';
-import type { StateHeader } from '../wire/codec.js';
-import { isListResults } from './persistent/managed-database.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import type { LogIndex } from '../core/replication/log.ts';
+import type { Checksum } from '../core/replication/messages.ts';
+import { describeRefused, type StateMachine } from '../state-machine.ts';
+import type { StateHeader } from '../wire/codec.ts';
+import { isListResults } from './persistent/managed-database.ts';
 
 /** The checksums of this many entries are kept, and those of as many checkpoints. */
 const KEPT = 1_024;

@@ -1,8 +1,8 @@
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import { checkValue, integerIn, oneOf } from '../../base/options.js';
-import { type CommandCodec, describeRefused, type StateMachine, tagOf } from '../state-machine.js';
-import { isPersistent, type PersistentStateMachine } from './persistent/persistent-state-machine.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
+import { checkValue, integerIn, oneOf } from '../../base/options.ts';
+import { type CommandCodec, describeRefused, type StateMachine, tagOf } from '../state-machine.ts';
+import { isPersistent, type PersistentStateMachine } from './persistent/persistent-state-machine.ts';
 
 // Checks the user's code at the start. Otherwise a mistake would show only after a commit, at a snapshot or in a recovery.
 

@@ -1,6 +1,6 @@
 import { types } from 'node:util';
-import { causeText, GraftError } from '../../base/errors.js';
-import { describeRefused, type Entry, isThenable, type StateMachine, tagOf } from '../state-machine.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { describeRefused, type Entry, isThenable, type StateMachine, tagOf } from '../state-machine.ts';
 
 // Calls `snapshot()` and `restore()` of the user's state machine. The log is compacted after a snapshot, so one that is
 // wrong would lose acknowledged commands for good (docs/internals/replication.md, rule 28, snapshots).

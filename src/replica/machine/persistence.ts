@@ -1,13 +1,13 @@
-import type { Term } from '../../base/messages.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { LogIndex, LogPosition } from '../core/replication/log.js';
-import type { LogContent, ReplicaLog } from '../log/replica-log.js';
-import type { SnapshotReader } from '../storage/log-storage.js';
-import type { ApplyQueue } from './apply-queue.js';
-import type { Capture } from './machine-snapshots.js';
-import type { DatabaseView } from './persistent/database-view.js';
-import type { ReplicatedState } from './replicated-state.js';
-import { decodeState } from './state-stream.js';
+import type { Term } from '../../base/messages.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { LogIndex, LogPosition } from '../core/replication/log.ts';
+import type { LogContent, ReplicaLog } from '../log/replica-log.ts';
+import type { SnapshotReader } from '../storage/log-storage.ts';
+import type { ApplyQueue } from './apply-queue.ts';
+import type { Capture } from './machine-snapshots.ts';
+import type { DatabaseView } from './persistent/database-view.ts';
+import type { ReplicatedState } from './replicated-state.ts';
+import { decodeState } from './state-stream.ts';
 
 /** The state after the entry at this position. Whoever has captured it closes the chunks and the view. */
 export interface CapturedState extends LogPosition {

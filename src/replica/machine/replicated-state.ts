@@ -1,24 +1,24 @@
-import { causeText, GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import { isRecoveryEntry } from '../core/membership/roster.js';
-import type { SeatList } from '../core/membership/seats.js';
-import { commandIndexAfter } from '../core/raft/recovery.js';
-import type { LogEntry, LogIndex } from '../core/replication/log.js';
-import type { RequestId } from '../core/replication/messages.js';
-import { RecentProposals } from '../core/replication/recent-proposals.js';
-import type { CommandCodec, Entry, StateMachine } from '../state-machine.js';
-import { describeRefused, isThenable } from '../state-machine.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import type { Term } from '../../base/messages.ts';
+import { isRecoveryEntry } from '../core/membership/roster.ts';
+import type { SeatList } from '../core/membership/seats.ts';
+import { commandIndexAfter } from '../core/raft/recovery.ts';
+import type { LogEntry, LogIndex } from '../core/replication/log.ts';
+import type { RequestId } from '../core/replication/messages.ts';
+import { RecentProposals } from '../core/replication/recent-proposals.ts';
+import type { CommandCodec, Entry, StateMachine } from '../state-machine.ts';
+import { describeRefused, isThenable } from '../state-machine.ts';
 import {
   decodeCommandBatch,
   decodeStateHeader,
   encodeStateHeader,
   machineVersionIn,
   type StateHeader,
-} from '../wire/codec.js';
-import { isCheckpointMarker } from '../wire/persistent-formats.js';
-import { Checksums } from './checksums.js';
-import { ENTER_VERSION, MAP_VERSION, randomFirstIndex, SKIP_TIME } from './first-index.js';
-import { type Capture, captureChunks, restoreChunks } from './machine-snapshots.js';
+} from '../wire/codec.ts';
+import { isCheckpointMarker } from '../wire/persistent-formats.ts';
+import { Checksums } from './checksums.ts';
+import { ENTER_VERSION, MAP_VERSION, randomFirstIndex, SKIP_TIME } from './first-index.ts';
+import { type Capture, captureChunks, restoreChunks } from './machine-snapshots.ts';
 
 export type CommandOutcome<Result> =
   | { readonly kind: 'applied'; readonly result: Result }

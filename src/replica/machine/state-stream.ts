@@ -1,8 +1,8 @@
-import { GraftError } from '../../base/errors.js';
-import type { Clock } from '../../runtime/clock.js';
-import { nextTurn } from '../../runtime/timeouts.js';
-import { StateDigest } from '../storage/snapshot-format.js';
-import { ByteQueue, ChunkSplitter, joinViews, lengthPrefixOf } from '../wire/state-chunks.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { nextTurn } from '../../runtime/timeouts.ts';
+import { StateDigest } from '../storage/snapshot-format.ts';
+import { ByteQueue, ChunkSplitter, joinViews, lengthPrefixOf } from '../wire/state-chunks.ts';
 
 // Converts between the chunks of a state machine and the pieces that disk and network carry. Encoding and restoring a large
 // state takes seconds, so the event loop gets turns in between (docs/internals/replication.md, rule 28, snapshots).

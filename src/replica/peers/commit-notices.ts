@@ -1,7 +1,7 @@
-import type { NodeId } from '../../base/names.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
-import type { LogIndex } from '../core/replication/log.js';
-import type { Acknowledgement, AppendRequest } from '../core/replication/messages.js';
+import type { NodeId } from '../../base/names.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { LogIndex } from '../core/replication/log.ts';
+import type { Acknowledgement, AppendRequest } from '../core/replication/messages.ts';
 
 /** How long a message that no caller waits for is held. It is far below the time after which a request is resent. */
 export const NOTICE_DELAY_MS = 5;

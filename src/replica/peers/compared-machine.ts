@@ -1,14 +1,14 @@
-import type { Incarnation } from '../../base/messages.js';
-import type { LoopHandle } from '../../runtime/step-loop.js';
-import type { Quarantine } from '../core/membership/seats.js';
-import type { ComparisonOptions } from '../core/raft/comparison-io.js';
-import type { RaftGroup } from '../core/raft/raft-group.js';
-import type { PostedRaftInput } from '../core/raft/raft-io.js';
-import type { LogIndex } from '../core/replication/log.js';
-import type { ApplyQueue } from '../machine/apply-queue.js';
-import type { Checksums } from '../machine/checksums.js';
-import type { ReplicaConditions, VersionedGroup } from '../policy.js';
-import { encodeMachineVersion } from '../wire/codec.js';
+import type { Incarnation } from '../../base/messages.ts';
+import type { LoopHandle } from '../../runtime/step-loop.ts';
+import type { Quarantine } from '../core/membership/seats.ts';
+import type { ComparisonOptions } from '../core/raft/comparison-io.ts';
+import type { RaftGroup } from '../core/raft/raft-group.ts';
+import type { PostedRaftInput } from '../core/raft/raft-io.ts';
+import type { LogIndex } from '../core/replication/log.ts';
+import type { ApplyQueue } from '../machine/apply-queue.ts';
+import type { Checksums } from '../machine/checksums.ts';
+import type { ReplicaConditions, VersionedGroup } from '../policy.ts';
+import { encodeMachineVersion } from '../wire/codec.ts';
 
 export interface ComparedMachineDeps {
   readonly group: Pick<RaftGroup, 'attachMachine'>;

@@ -1,15 +1,15 @@
-import { causeText, GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import type { DriverPeer, RpcDriver } from '../../election/rpc-driver.js';
-import { isReplacedIn } from '../core/membership/former-members.js';
-import type { HelloAnswer } from '../core/membership/messages.js';
-import { MAX_ADDRESS_LENGTH, MAX_MEMBERS } from '../core/membership/roster.js';
-import type { SeatList } from '../core/membership/seats.js';
-import { awaitedMembers } from '../core/raft/lineage.js';
-import type { RaftGroup } from '../core/raft/raft-group.js';
-import { replacementNotice } from '../core/raft/replaced-directories.js';
-import type { SeatNotice } from '../core/replication/messages.js';
-import type { ReplicaChannel } from './replica-channel.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { DriverPeer, RpcDriver } from '../../election/rpc-driver.ts';
+import { isReplacedIn } from '../core/membership/former-members.ts';
+import type { HelloAnswer } from '../core/membership/messages.ts';
+import { MAX_ADDRESS_LENGTH, MAX_MEMBERS } from '../core/membership/roster.ts';
+import type { SeatList } from '../core/membership/seats.ts';
+import { awaitedMembers } from '../core/raft/lineage.ts';
+import type { RaftGroup } from '../core/raft/raft-group.ts';
+import { replacementNotice } from '../core/raft/replaced-directories.ts';
+import type { SeatNotice } from '../core/replication/messages.ts';
+import type { ReplicaChannel } from './replica-channel.ts';
 
 export interface ReplicaPeersDeps {
   readonly group: RaftGroup;

@@ -1,16 +1,16 @@
-import { causeText, GraftError } from '../../base/errors.js';
-import type { ClusterName, NodeId } from '../../base/names.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
-import type { ChannelContext, ChannelDriver } from '../../transport/channel-driver.js';
-import type { PeerChannel, PeerChannelDriver } from '../../transport/peer-channel-driver.js';
-import { type Codec, TypedChannel } from '../../transport/typed-channel.js';
-import { senderNamedIn } from '../core/raft/cluster-filter.js';
-import type { RaftGroup } from '../core/raft/raft-group.js';
-import type { LogIndex } from '../core/replication/log.js';
-import type { AppendRequest, ReplicaMessage, SeatNotice } from '../core/replication/messages.js';
-import { BARRIER_INDEX } from '../core/replication/snapshot-barriers.js';
-import { decodeReplicaMessage, encodeReplicaMessage, roomFor } from '../wire/codec.js';
-import { type AddressedNotice, CommitNotices } from './commit-notices.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import type { ClusterName, NodeId } from '../../base/names.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { ChannelContext, ChannelDriver } from '../../transport/channel-driver.ts';
+import type { PeerChannel, PeerChannelDriver } from '../../transport/peer-channel-driver.ts';
+import { type Codec, TypedChannel } from '../../transport/typed-channel.ts';
+import { senderNamedIn } from '../core/raft/cluster-filter.ts';
+import type { RaftGroup } from '../core/raft/raft-group.ts';
+import type { LogIndex } from '../core/replication/log.ts';
+import type { AppendRequest, ReplicaMessage, SeatNotice } from '../core/replication/messages.ts';
+import { BARRIER_INDEX } from '../core/replication/snapshot-barriers.ts';
+import { decodeReplicaMessage, encodeReplicaMessage, roomFor } from '../wire/codec.ts';
+import { type AddressedNotice, CommitNotices } from './commit-notices.ts';
 
 export interface ReplicaChannelOptions extends Pick<ChannelContext, 'id' | 'report' | 'ended'> {
   readonly driver: ChannelDriver | PeerChannelDriver;

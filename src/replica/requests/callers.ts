@@ -1,4 +1,4 @@
-import { onAbort } from '../../runtime/timeouts.js';
+import { onAbort } from '../../runtime/timeouts.ts';
 
 export interface Caller<Result> {
   readonly resolve: (result: Result) => void;

@@ -1,8 +1,8 @@
-import { type Clock, dateAndSteps } from '../../runtime/clock.js';
-import { UPTIME_STEP_MS } from '../../runtime/machine-clocks.js';
-import type { LogRecord } from '../core/replication/log.js';
-import type { ReplicatedState } from '../machine/replicated-state.js';
-import { machineVersionIn } from '../wire/codec.js';
+import { type Clock, dateAndSteps } from '../../runtime/clock.ts';
+import { UPTIME_STEP_MS } from '../../runtime/machine-clocks.ts';
+import type { LogRecord } from '../core/replication/log.ts';
+import type { ReplicatedState } from '../machine/replicated-state.ts';
+import { machineVersionIn } from '../wire/codec.ts';
 
 export type LogTime = Pick<ReplicatedState<unknown, unknown>, 'timeMs' | 'hasFoundingVersion' | 'isMap'>;
 

@@ -1,12 +1,12 @@
-import { GraftError } from '../../base/errors.js';
-import type { Incarnation } from '../../base/messages.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
-import type { RaftGroup } from '../core/raft/raft-group.js';
-import type { Proposal, ReadRequest, RequestId } from '../core/replication/messages.js';
-import type { ApplyQueue } from '../machine/apply-queue.js';
-import type { ReplicaChannel } from '../peers/replica-channel.js';
-import type { ReplicaConditions } from '../policy.js';
-import { Callers } from './callers.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Incarnation } from '../../base/messages.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { RaftGroup } from '../core/raft/raft-group.ts';
+import type { Proposal, ReadRequest, RequestId } from '../core/replication/messages.ts';
+import type { ApplyQueue } from '../machine/apply-queue.ts';
+import type { ReplicaChannel } from '../peers/replica-channel.ts';
+import type { ReplicaConditions } from '../policy.ts';
+import { Callers } from './callers.ts';
 
 /** What proposals and reads need from their replica. */
 export interface RequestDeps {

@@ -1,19 +1,19 @@
-import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId, parseNodeId } from '../../base/names.js';
-import { checkOptions, invalidOption, type OptionTable, oneOf } from '../../base/options.js';
-import type { ReplicaMember } from '../../base/states.js';
-import type { RpcDriver } from '../../election/rpc-driver.js';
-import { instantOf } from '../../runtime/clock.js';
-import type { StepLoop } from '../../runtime/step-loop.js';
-import { ABORT_SIGNAL, checkWaiting, type Waiting } from '../../runtime/timeouts.js';
-import type { MemberStep } from '../core/membership/membership-view.js';
-import { type ChangeAnswer, type ChangeRequest, isFinal, type MemberChange } from '../core/membership/messages.js';
-import { MAX_MEMBERS } from '../core/membership/roster.js';
-import type { PostedRaftInput } from '../core/raft/raft-io.js';
-import { RESEND_AFTER_MS } from '../core/raft/raft-state.js';
-import { tooDistantText } from '../core/raft/round-trips.js';
-import { parseMemberAddress } from '../options.js';
-import { type Delivery, LeaderRequests, type RequestDeps } from './leader-requests.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type NodeId, parseNodeId } from '../../base/names.ts';
+import { checkOptions, invalidOption, type OptionTable, oneOf } from '../../base/options.ts';
+import type { ReplicaMember } from '../../base/states.ts';
+import type { RpcDriver } from '../../election/rpc-driver.ts';
+import { instantOf } from '../../runtime/clock.ts';
+import type { StepLoop } from '../../runtime/step-loop.ts';
+import { ABORT_SIGNAL, checkWaiting, type Waiting } from '../../runtime/timeouts.ts';
+import type { MemberStep } from '../core/membership/membership-view.ts';
+import { type ChangeAnswer, type ChangeRequest, isFinal, type MemberChange } from '../core/membership/messages.ts';
+import { MAX_MEMBERS } from '../core/membership/roster.ts';
+import type { PostedRaftInput } from '../core/raft/raft-io.ts';
+import { RESEND_AFTER_MS } from '../core/raft/raft-state.ts';
+import { tooDistantText } from '../core/raft/round-trips.ts';
+import { parseMemberAddress } from '../options.ts';
+import { type Delivery, LeaderRequests, type RequestDeps } from './leader-requests.ts';
 
 /** The options of {@link ReplicaMembers.add}. */
 export interface AddMemberOptions extends Waiting {

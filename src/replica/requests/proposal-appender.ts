@@ -1,14 +1,14 @@
-import type { Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { StepLoop } from '../../runtime/step-loop.js';
-import type { Backpressure } from '../capacity/backpressure.js';
-import type { ReplicaComparison } from '../core/raft/comparison.js';
-import type { PostedRaftInput } from '../core/raft/raft-io.js';
-import type { CommandBatch, Proposal } from '../core/replication/messages.js';
-import { ProposalQueue } from '../core/replication/proposal-queue.js';
-import { bytesOf, encodeCommandBatches } from '../wire/codec.js';
-import { LeaderDate, type LogTime } from './leader-date.js';
-import type { Delivery, RequestDeps } from './leader-requests.js';
+import type { Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { StepLoop } from '../../runtime/step-loop.ts';
+import type { Backpressure } from '../capacity/backpressure.ts';
+import type { ReplicaComparison } from '../core/raft/comparison.ts';
+import type { PostedRaftInput } from '../core/raft/raft-io.ts';
+import type { CommandBatch, Proposal } from '../core/replication/messages.ts';
+import { ProposalQueue } from '../core/replication/proposal-queue.ts';
+import { bytesOf, encodeCommandBatches } from '../wire/codec.ts';
+import { LeaderDate, type LogTime } from './leader-date.ts';
+import type { Delivery, RequestDeps } from './leader-requests.ts';
 
 export interface AppenderDeps extends RequestDeps {
   readonly loop: Pick<StepLoop<PostedRaftInput, never>, 'post'>;

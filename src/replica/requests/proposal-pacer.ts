@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../runtime/clock.js';
-import type { RaftGroup } from '../core/raft/raft-group.js';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { RaftGroup } from '../core/raft/raft-group.ts';
 
 /** The longest wait for the previous entries. It keeps distant followers pipelined, and a slow disk from holding up others. */
 export const MAX_LINGER_MS = 5;

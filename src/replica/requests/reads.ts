@@ -1,12 +1,12 @@
-import { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import { instantOf, type Timer } from '../../runtime/clock.js';
-import type { LoopHandle } from '../../runtime/step-loop.js';
-import type { LocalRead } from '../core/raft/read-io.js';
-import type { LogIndex } from '../core/replication/log.js';
-import type { ReadAnswer, RequestId } from '../core/replication/messages.js';
-import { Callers } from './callers.js';
-import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.js';
+import { GraftError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import { instantOf, type Timer } from '../../runtime/clock.ts';
+import type { LoopHandle } from '../../runtime/step-loop.ts';
+import type { LocalRead } from '../core/raft/read-io.ts';
+import type { LogIndex } from '../core/replication/log.ts';
+import type { ReadAnswer, RequestId } from '../core/replication/messages.ts';
+import { Callers } from './callers.ts';
+import { type Delivery, forwardToLeader, LeaderRequests, type RequestDeps } from './leader-requests.ts';
 
 interface ReadDeps extends RequestDeps {
   readonly loop: LoopHandle<LocalRead>;

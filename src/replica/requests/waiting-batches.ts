@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../runtime/clock.js';
+import type { Clock, Timer } from '../../runtime/clock.ts';
 
 interface WaitingDeps {
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;

@@ -1,8 +1,8 @@
-import type { NodeId } from '../../base/names.js';
-import { within } from '../../runtime/timeouts.js';
-import type { ReplicaComparison } from '../core/raft/comparison.js';
-import { BACKOFF_MS } from '../core/raft/snapshots/snapshot-io.js';
-import type { CopySize } from '../core/replication/cleaning.js';
+import type { NodeId } from '../../base/names.ts';
+import { within } from '../../runtime/timeouts.ts';
+import type { ReplicaComparison } from '../core/raft/comparison.ts';
+import { BACKOFF_MS } from '../core/raft/snapshots/snapshot-io.ts';
+import type { CopySize } from '../core/replication/cleaning.ts';
 import {
   type CompactionAction,
   type CompactionReason,
@@ -11,10 +11,10 @@ import {
   mustBackOff,
   nextAction,
   type Retention,
-} from '../core/replication/compaction-plan.js';
-import { toGraftError } from '../log/replica-log.js';
-import type { LogVolume } from '../storage/log-storage.js';
-import { type CatchingUp, followersOf, type SnapshotDeps, SnapshotTaker } from './snapshots.js';
+} from '../core/replication/compaction-plan.ts';
+import { toGraftError } from '../log/replica-log.ts';
+import type { LogVolume } from '../storage/log-storage.ts';
+import { type CatchingUp, followersOf, type SnapshotDeps, SnapshotTaker } from './snapshots.ts';
 
 export interface CompactorDeps extends SnapshotDeps {
   readonly snapshotAfterBytes: number;

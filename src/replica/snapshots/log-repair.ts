@@ -1,10 +1,10 @@
-import { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import { diagnose, diagnosisOf } from '../../base/remedies.js';
-import { instantOf } from '../../runtime/clock.js';
-import type { LogIndex } from '../core/replication/log.js';
-import type { Compactor } from './compactor.js';
-import type { SnapshotDeps } from './snapshots.js';
+import { GraftError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import { diagnose, diagnosisOf } from '../../base/remedies.ts';
+import { instantOf } from '../../runtime/clock.ts';
+import type { LogIndex } from '../core/replication/log.ts';
+import type { Compactor } from './compactor.ts';
+import type { SnapshotDeps } from './snapshots.ts';
 
 /** How long a read of entries that are not in memory is retried. The error may be transient. */
 const RETRY_FOR_MS = 2_000;

@@ -1,7 +1,7 @@
-import { removableUpTo } from '../core/replication/compaction.js';
-import type { LogIndex } from '../core/replication/log.js';
-import type { Compactor } from './compactor.js';
-import type { SnapshotDeps } from './snapshots.js';
+import { removableUpTo } from '../core/replication/compaction.ts';
+import type { LogIndex } from '../core/replication/log.ts';
+import type { Compactor } from './compactor.ts';
+import type { SnapshotDeps } from './snapshots.ts';
 
 /** How long empty followers wait for the trim. It may lack disk space, or need a commit that depends on them. */
 const MAX_WITHHOLD_MS = 30_000;

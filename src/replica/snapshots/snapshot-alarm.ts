@@ -1,5 +1,5 @@
-import type { Timer } from '../../runtime/clock.js';
-import type { SnapshotDeps } from './snapshots.js';
+import type { Timer } from '../../runtime/clock.ts';
+import type { SnapshotDeps } from './snapshots.ts';
 
 /** Serves `RaftSnapshots.nextDeadlineMs`, also while a host has suspended the group's other deadlines. */
 export class SnapshotAlarm {

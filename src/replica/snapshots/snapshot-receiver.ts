@@ -1,10 +1,10 @@
-import type { ReceiverEvent, ReceiverTask } from '../core/raft/snapshots/snapshot-io.js';
-import type { LogPosition } from '../core/replication/log.js';
-import { toGraftError } from '../log/replica-log.js';
-import type { SnapshotReader, SnapshotWriter } from '../storage/log-storage.js';
-import { StateDigest } from '../storage/snapshot-format.js';
-import { votersIn } from '../wire/state-chunks.js';
-import type { SnapshotDeps } from './snapshots.js';
+import type { ReceiverEvent, ReceiverTask } from '../core/raft/snapshots/snapshot-io.ts';
+import type { LogPosition } from '../core/replication/log.ts';
+import { toGraftError } from '../log/replica-log.ts';
+import type { SnapshotReader, SnapshotWriter } from '../storage/log-storage.ts';
+import { StateDigest } from '../storage/snapshot-format.ts';
+import { votersIn } from '../wire/state-chunks.ts';
+import type { SnapshotDeps } from './snapshots.ts';
 
 /** Writes and restores a snapshot from the leader for `IncomingSnapshots`. What is left open, the log closes with itself. */
 export class SnapshotReceiver {

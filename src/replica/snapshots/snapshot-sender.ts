@@ -1,15 +1,15 @@
-import type { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import type { SenderEvent, SenderResult, SenderTask, SnapshotExtent } from '../core/raft/snapshots/snapshot-io.js';
-import type { LogIndex } from '../core/replication/log.js';
-import type { PartToSend } from '../core/replication/snapshot-transfer.js';
-import type { TransferPermit } from '../limits/transfer-permits.js';
-import { toGraftError } from '../log/replica-log.js';
-import type { SendableSnapshot } from '../machine/persistence.js';
-import type { ReplicaConditions } from '../policy.js';
-import type { SnapshotReader } from '../storage/log-storage.js';
-import { StateDigest } from '../storage/snapshot-format.js';
-import type { CatchingUp, SnapshotDeps } from './snapshots.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { SenderEvent, SenderResult, SenderTask, SnapshotExtent } from '../core/raft/snapshots/snapshot-io.ts';
+import type { LogIndex } from '../core/replication/log.ts';
+import type { PartToSend } from '../core/replication/snapshot-transfer.ts';
+import type { TransferPermit } from '../limits/transfer-permits.ts';
+import { toGraftError } from '../log/replica-log.ts';
+import type { SendableSnapshot } from '../machine/persistence.ts';
+import type { ReplicaConditions } from '../policy.ts';
+import type { SnapshotReader } from '../storage/log-storage.ts';
+import { StateDigest } from '../storage/snapshot-format.ts';
+import type { CatchingUp, SnapshotDeps } from './snapshots.ts';
 
 export interface SenderDeps extends SnapshotDeps {
   readonly environment: Pick<ReplicaConditions, 'isReachable'>;

@@ -1,26 +1,26 @@
-import { GraftError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { LoopHandle } from '../../runtime/step-loop.js';
-import type { RaftGroup } from '../core/raft/raft-group.js';
-import type { PostedRaftInput } from '../core/raft/raft-io.js';
-import { removableUpTo } from '../core/replication/compaction.js';
+import { GraftError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { LoopHandle } from '../../runtime/step-loop.ts';
+import type { RaftGroup } from '../core/raft/raft-group.ts';
+import type { PostedRaftInput } from '../core/raft/raft-io.ts';
+import { removableUpTo } from '../core/replication/compaction.ts';
 import {
   type FollowerPosition,
   lastUnwanted,
   type Retention,
   type RetentionFacts,
   retainedAfter,
-} from '../core/replication/compaction-plan.js';
-import type { LogIndex } from '../core/replication/log.js';
-import type { ReplicaLimits } from '../limits/limits.js';
-import type { ReplicaLog } from '../log/replica-log.js';
-import type { ApplyQueue } from '../machine/apply-queue.js';
-import type { Persistence } from '../machine/persistence.js';
-import type { ReplicatedState } from '../machine/replicated-state.js';
-import { encodeState } from '../machine/state-stream.js';
-import type { ReplicaChannel } from '../peers/replica-channel.js';
-import { writeSnapshot } from '../storage/snapshot-streams.js';
+} from '../core/replication/compaction-plan.ts';
+import type { LogIndex } from '../core/replication/log.ts';
+import type { ReplicaLimits } from '../limits/limits.ts';
+import type { ReplicaLog } from '../log/replica-log.ts';
+import type { ApplyQueue } from '../machine/apply-queue.ts';
+import type { Persistence } from '../machine/persistence.ts';
+import type { ReplicatedState } from '../machine/replicated-state.ts';
+import { encodeState } from '../machine/state-stream.ts';
+import type { ReplicaChannel } from '../peers/replica-channel.ts';
+import { writeSnapshot } from '../storage/snapshot-streams.ts';
 
 // Log compaction (docs/internals/replication.md, rule 28, snapshots): a replica takes its own snapshots. A leader sends its
 // newest one to followers that are far behind, and those install it (replica/core/raft/snapshots).

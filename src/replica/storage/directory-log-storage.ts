@@ -1,26 +1,26 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import { diagnose, diagnosisOf } from '../../base/remedies.js';
-import type { ReplicaSeat } from '../../election/core/seats.js';
-import { openFailure } from '../../storage/files/denied-access.js';
-import { directFileSystem } from '../../storage/files/direct-file-system.js';
-import type { SegmentFileSystem } from '../../storage/files/file-system.js';
-import { unlessMissing } from '../../storage/files/file-system.js';
-import { FoundingMarkFile } from '../../storage/files/founding-mark.js';
-import { makeDirectory } from '../../storage/files/node-file-system.js';
-import { FileLock } from '../../storage/lock/lock.js';
-import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../../storage/wal/batch-file.js';
-import { isUnfinishedRestore } from '../core/raft/recovery.js';
-import type { HardState, LogIndex, LogRecord } from '../core/replication/log.js';
-import { type EntryRange, entriesIn } from './entry-places.js';
-import type { Segment } from './log-directory.js';
-import type { LogOwner, LogPorts, LogStorage, SnapshotPlace, StoredLog } from './log-storage.js';
-import { otherKindError, outlineOf, readSegments } from './read-segments.js';
-import { decodeWrite } from './records.js';
-import { SegmentedLog, type SegmentedLogOptions } from './segmented-log.js';
-import { readSnapshotPlaces } from './snapshot-files.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
+import { diagnose, diagnosisOf } from '../../base/remedies.ts';
+import type { ReplicaSeat } from '../../election/core/seats.ts';
+import { openFailure } from '../../storage/files/denied-access.ts';
+import { directFileSystem } from '../../storage/files/direct-file-system.ts';
+import type { SegmentFileSystem } from '../../storage/files/file-system.ts';
+import { unlessMissing } from '../../storage/files/file-system.ts';
+import { FoundingMarkFile } from '../../storage/files/founding-mark.ts';
+import { makeDirectory } from '../../storage/files/node-file-system.ts';
+import { FileLock } from '../../storage/lock/lock.ts';
+import { BATCH_BLOCK_BYTES, blocksOf, readBatch } from '../../storage/wal/batch-file.ts';
+import { isUnfinishedRestore } from '../core/raft/recovery.ts';
+import type { HardState, LogIndex, LogRecord } from '../core/replication/log.ts';
+import { type EntryRange, entriesIn } from './entry-places.ts';
+import type { Segment } from './log-directory.ts';
+import type { LogOwner, LogPorts, LogStorage, SnapshotPlace, StoredLog } from './log-storage.ts';
+import { otherKindError, outlineOf, readSegments } from './read-segments.ts';
+import { decodeWrite } from './records.ts';
+import { SegmentedLog, type SegmentedLogOptions } from './segmented-log.ts';
+import { readSnapshotPlaces } from './snapshot-files.ts';
 
 /** The nominal file that a directory's lock is named after. */
 export const LOCKED_NAME = 'log';
@@ -40,7 +40,7 @@ export interface DirectoryLogStorageOptions {
 }
 
 /**
- * Keeps a replicated log in a directory, as segments (docs/internals/replication.md, section 4). It needs a POSIX file
+ * Keeps a replicated log in a directory, as segments (docs/internals/storage.md#segments). It needs a POSIX file
  * system. The directory is locked while the log is open (see {@link FileLock}).
  */
 export class DirectoryLogStorage implements LogStorage {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { createFile } from '../../storage/files/durable-writes.js';
-import type { SegmentFileSystem } from '../../storage/files/file-system.js';
-import type { LogIndex } from '../core/replication/log.js';
+import { createFile } from '../../storage/files/durable-writes.ts';
+import type { SegmentFileSystem } from '../../storage/files/file-system.ts';
+import type { LogIndex } from '../core/replication/log.ts';
 
 interface LogDirectory {
   readonly fs: SegmentFileSystem;

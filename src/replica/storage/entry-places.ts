@@ -1,6 +1,6 @@
-import type { BatchPlace } from '../../storage/wal/batch-file.js';
-import type { SeatList } from '../core/membership/seats.js';
-import { type HardState, hardStateOf, type LogEntry, type LogIndex, type LogRecord } from '../core/replication/log.js';
+import type { BatchPlace } from '../../storage/wal/batch-file.ts';
+import type { SeatList } from '../core/membership/seats.ts';
+import { type HardState, hardStateOf, type LogEntry, type LogIndex, type LogRecord } from '../core/replication/log.ts';
 
 /** The location of a write on disk. */
 export interface WritePlace extends BatchPlace {

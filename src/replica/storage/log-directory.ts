@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import type { GraftError } from '../../base/errors.js';
-import type { SegmentFileSystem } from '../../storage/files/file-system.js';
-import type { LogEntry, LogIndex } from '../core/replication/log.js';
-import type { LogOwner } from './log-storage.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { SegmentFileSystem } from '../../storage/files/file-system.ts';
+import type { LogEntry, LogIndex } from '../core/replication/log.ts';
+import type { LogOwner } from './log-storage.ts';
 
 export const SEGMENT_NAME = /^\d{16}\.log$/;
 export const SNAPSHOT_NAME = /^\d{16}\.snapshot$/;

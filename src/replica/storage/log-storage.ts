@@ -1,11 +1,11 @@
-import type { GraftError } from '../../base/errors.js';
-import type { ClusterName, NodeId } from '../../base/names.js';
-import type { StorageId } from '../../election/core/seats.js';
-import type { FoundingMark } from '../../storage/files/founding-mark.js';
-import type { SeatList } from '../core/membership/seats.js';
-import type { DiskReading } from '../core/replication/disk-budget.js';
-import type { LogOutline } from '../core/replication/durable-log.js';
-import type { HardState, LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../core/replication/log.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { ClusterName, NodeId } from '../../base/names.ts';
+import type { StorageId } from '../../election/core/seats.ts';
+import type { FoundingMark } from '../../storage/files/founding-mark.ts';
+import type { SeatList } from '../core/membership/seats.ts';
+import type { DiskReading } from '../core/replication/disk-budget.ts';
+import type { LogOutline } from '../core/replication/durable-log.ts';
+import type { HardState, LogEntry, LogIndex, LogPosition, LogRecord, LogSnapshot } from '../core/replication/log.ts';
 
 /** Describes a {@link LogSnapshot} without its state. */
 export interface SnapshotPlace extends Omit<LogSnapshot, 'state'> {

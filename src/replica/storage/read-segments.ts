@@ -1,15 +1,15 @@
 import { join } from 'node:path';
-import { GraftError } from '../../base/errors.js';
-import { diagnose, diagnosisOf } from '../../base/remedies.js';
-import { readIfThere } from '../../storage/files/file-system.js';
-import type { LogOutline } from '../core/replication/durable-log.js';
-import type { LogIndex } from '../core/replication/log.js';
-import { MARKER_NAME, markedIndex } from './durable-marker.js';
-import { indexAfter } from './entry-places.js';
-import { type AnyLogDirectory, numberInName, SEGMENT_NAME, type Segment, SNAPSHOT_NAME } from './log-directory.js';
-import type { LogOwner } from './log-storage.js';
-import type { LogWrite } from './records.js';
-import { readWrites, SegmentReplay, type StoredSegments } from './segment-replay.js';
+import { GraftError } from '../../base/errors.ts';
+import { diagnose, diagnosisOf } from '../../base/remedies.ts';
+import { readIfThere } from '../../storage/files/file-system.ts';
+import type { LogOutline } from '../core/replication/durable-log.ts';
+import type { LogIndex } from '../core/replication/log.ts';
+import { MARKER_NAME, markedIndex } from './durable-marker.ts';
+import { indexAfter } from './entry-places.ts';
+import { type AnyLogDirectory, numberInName, SEGMENT_NAME, type Segment, SNAPSHOT_NAME } from './log-directory.ts';
+import type { LogOwner } from './log-storage.ts';
+import type { LogWrite } from './records.ts';
+import { readWrites, SegmentReplay, type StoredSegments } from './segment-replay.ts';
 
 /**
  * Reads all segments. Returns undefined if there are none. A corrupt segment is skipped, with all before it, if the newest

@@ -1,11 +1,11 @@
-import type { ReusedMemory } from '../../storage/files/reused-memory.js';
-import { refuse } from '../../wire/fields.js';
-import { readPayload, WireWriter } from '../../wire/protobuf.js';
-import type { SeatList } from '../core/membership/seats.js';
-import type { HardState, LogIndex, LogRecord } from '../core/replication/log.js';
-import { formatOf, fromWireEntry, fromWireList, roomFor, toWireEntry, toWireList } from '../wire/codec.js';
-import * as wire from '../wire/replica.pb.js';
-import type { LogOwner } from './log-storage.js';
+import type { ReusedMemory } from '../../storage/files/reused-memory.ts';
+import { refuse } from '../../wire/fields.ts';
+import { readPayload, WireWriter } from '../../wire/protobuf.ts';
+import type { SeatList } from '../core/membership/seats.ts';
+import type { HardState, LogIndex, LogRecord } from '../core/replication/log.ts';
+import { formatOf, fromWireEntry, fromWireList, roomFor, toWireEntry, toWireList } from '../wire/codec.ts';
+import * as wire from '../wire/replica.pb.ts';
+import type { LogOwner } from './log-storage.ts';
 
 /** The newest version of the format. A segment has it once its configuration has format 2 (rule 45, formats). */
 const VERSION = 2;

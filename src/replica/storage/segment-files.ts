@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { type LogFileHandle, unlessMissing } from '../../storage/files/file-system.js';
-import { ReusedMemory } from '../../storage/files/reused-memory.js';
-import { BATCH_BLOCK_BYTES, BatchFile, blocksOf, encodeFirstBatch } from '../../storage/wal/batch-file.js';
-import type { LogDirectory } from './log-directory.js';
+import { type LogFileHandle, unlessMissing } from '../../storage/files/file-system.ts';
+import { ReusedMemory } from '../../storage/files/reused-memory.ts';
+import { BATCH_BLOCK_BYTES, BatchFile, blocksOf, encodeFirstBatch } from '../../storage/wal/batch-file.ts';
+import type { LogDirectory } from './log-directory.ts';
 
 const SPARE_NAME = /^\d{16}\.spare$/;
 /** Bounds the spares, so that a log that was once very long does not hold its disk space forever. */
@@ -31,7 +31,7 @@ interface Spare {
 }
 
 /**
- * Creates and removes segment files (docs/internals/replication.md, section 4). A new file has to be zero-filled, so
+ * Creates and removes segment files (docs/internals/storage.md#segments). A new file has to be zero-filled, so
  * the disk would write each byte twice. The file of an old segment is therefore kept as a *spare* and recycled.
  */
 export class SegmentFiles {

@@ -1,17 +1,17 @@
-import { causeText, GraftError } from '../../base/errors.js';
-import { diagnose } from '../../base/remedies.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { diagnose } from '../../base/remedies.ts';
 import {
   BATCH_BLOCK_BYTES,
   blocksOf,
   type Corruption,
   HEADER_BYTES,
   readBatches,
-} from '../../storage/wal/batch-file.js';
-import type { LogRecord } from '../core/replication/log.js';
-import { EntryPlaces, indexAfter, type WritePlace } from './entry-places.js';
-import type { EntryObserver, Segment } from './log-directory.js';
-import type { LogOwner } from './log-storage.js';
-import { decodeWrite, type LogWrite, type SegmentHeader } from './records.js';
+} from '../../storage/wal/batch-file.ts';
+import type { LogRecord } from '../core/replication/log.ts';
+import { EntryPlaces, indexAfter, type WritePlace } from './entry-places.ts';
+import type { EntryObserver, Segment } from './log-directory.ts';
+import type { LogOwner } from './log-storage.ts';
+import { decodeWrite, type LogWrite, type SegmentHeader } from './records.ts';
 
 /** The content of a log's directory. */
 export interface StoredSegments {

@@ -1,24 +1,24 @@
 import { join } from 'node:path';
-import { GraftError } from '../../base/errors.js';
-import type { LogFileHandle } from '../../storage/files/file-system.js';
-import { logFailure, unlessMissing } from '../../storage/files/file-system.js';
-import { ReusedMemory } from '../../storage/files/reused-memory.js';
-import { BATCH_BLOCK_BYTES, BatchFile, blocksOf, readBatch } from '../../storage/wal/batch-file.js';
-import { GroupCommit } from '../../storage/wal/group-commit.js';
-import type { SeatList } from '../core/membership/seats.js';
-import type { DiskReading } from '../core/replication/disk-budget.js';
-import type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.js';
-import { DurableMarker } from './durable-marker.js';
-import { EntryPlaces, type EntryRange, entriesIn, indexAfter, type WritePlace } from './entry-places.js';
-import { type Segment, segmentPath } from './log-directory.js';
-import type { LogPorts, LogVolume, SnapshotPlace, SnapshotStreams, StoredLog } from './log-storage.js';
-import { isCorruption, outlineOf, readSegments } from './read-segments.js';
-import { decodeWrite, encodeWrite } from './records.js';
-import { type SegmentDirectory, SegmentFiles, SHORT_SHARE } from './segment-files.js';
-import { announce, corruptSegment, type StoredSegments } from './segment-replay.js';
-import { type SnapshotDirectory, SnapshotFiles } from './snapshot-files.js';
-import { readWholeSnapshot, writeSnapshot } from './snapshot-streams.js';
-import { WrittenCheck } from './written-check.js';
+import { GraftError } from '../../base/errors.ts';
+import type { LogFileHandle } from '../../storage/files/file-system.ts';
+import { logFailure, unlessMissing } from '../../storage/files/file-system.ts';
+import { ReusedMemory } from '../../storage/files/reused-memory.ts';
+import { BATCH_BLOCK_BYTES, BatchFile, blocksOf, readBatch } from '../../storage/wal/batch-file.ts';
+import { GroupCommit } from '../../storage/wal/group-commit.ts';
+import type { SeatList } from '../core/membership/seats.ts';
+import type { DiskReading } from '../core/replication/disk-budget.ts';
+import type { HardState, LogEntry, LogIndex, LogRecord, LogSnapshot } from '../core/replication/log.ts';
+import { DurableMarker } from './durable-marker.ts';
+import { EntryPlaces, type EntryRange, entriesIn, indexAfter, type WritePlace } from './entry-places.ts';
+import { type Segment, segmentPath } from './log-directory.ts';
+import type { LogPorts, LogVolume, SnapshotPlace, SnapshotStreams, StoredLog } from './log-storage.ts';
+import { isCorruption, outlineOf, readSegments } from './read-segments.ts';
+import { decodeWrite, encodeWrite } from './records.ts';
+import { type SegmentDirectory, SegmentFiles, SHORT_SHARE } from './segment-files.ts';
+import { announce, corruptSegment, type StoredSegments } from './segment-replay.ts';
+import { type SnapshotDirectory, SnapshotFiles } from './snapshot-files.ts';
+import { readWholeSnapshot, writeSnapshot } from './snapshot-streams.ts';
+import { WrittenCheck } from './written-check.ts';
 
 /** The arguments of {@link SegmentedLog.open}. */
 export interface SegmentedLogOptions extends SegmentDirectory, Pick<SnapshotDirectory, 'keepSnapshots'> {
@@ -50,7 +50,7 @@ interface OpenedDirectory {
 }
 
 /**
- * A log stored as a sequence of segment files (docs/internals/replication.md, section 4). The caller ensures that
+ * A log stored as a sequence of segment files (docs/internals/storage.md#segments). The caller ensures that
  * nobody else has the directory open.
  */
 export class SegmentedLog implements StoredLog {
@@ -332,7 +332,7 @@ export class SegmentedLog implements StoredLog {
 
   /**
    * Decides whether this write checks that the segment still has its name, and records the time if so. Unchecked
-   * entries are lost if the file has just been removed or replaced (docs/internals/replication.md, section 4).
+   * entries are lost if the file has just been removed or replaced (docs/internals/storage.md#segments).
    */
   #decideNameCheck(records: readonly LogRecord[]): boolean {
     const nowMs = this.#options.nowMs();

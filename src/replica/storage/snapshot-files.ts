@@ -1,22 +1,22 @@
 import { join } from 'node:path';
-import { GraftError } from '../../base/errors.js';
-import { diagnose } from '../../base/remedies.js';
-import { createFile, discardFile, publishFile } from '../../storage/files/durable-writes.js';
+import { GraftError } from '../../base/errors.ts';
+import { diagnose } from '../../base/remedies.ts';
+import { createFile, discardFile, publishFile } from '../../storage/files/durable-writes.ts';
 import {
   type BasicFileHandle,
   type LogFileHandle,
   logFailure,
   unlessMissing,
-} from '../../storage/files/file-system.js';
-import { BATCH_BLOCK_BYTES } from '../../storage/wal/batch-file.js';
-import type { SeatList } from '../core/membership/seats.js';
-import { isFromLaterRecovery, type LogProgress } from '../core/raft/recovery.js';
-import type { LogPosition } from '../core/replication/log.js';
-import { decodeStateHeader, formatOf } from '../wire/codec.js';
-import { ByteQueue, ChunkSplitter, copyViews, firstChunkOf } from '../wire/state-chunks.js';
-import { type LogDirectory, SNAPSHOT_NAME as NAME, numberInName } from './log-directory.js';
-import type { SnapshotPlace, SnapshotReader, SnapshotStreams, SnapshotWriter } from './log-storage.js';
-import { isCorruption } from './read-segments.js';
+} from '../../storage/files/file-system.ts';
+import { BATCH_BLOCK_BYTES } from '../../storage/wal/batch-file.ts';
+import type { SeatList } from '../core/membership/seats.ts';
+import { isFromLaterRecovery, type LogProgress } from '../core/raft/recovery.ts';
+import type { LogPosition } from '../core/replication/log.ts';
+import { decodeStateHeader, formatOf } from '../wire/codec.ts';
+import { ByteQueue, ChunkSplitter, copyViews, firstChunkOf } from '../wire/state-chunks.ts';
+import { type LogDirectory, SNAPSHOT_NAME as NAME, numberInName } from './log-directory.ts';
+import type { SnapshotPlace, SnapshotReader, SnapshotStreams, SnapshotWriter } from './log-storage.ts';
+import { isCorruption } from './read-segments.ts';
 import {
   frameState,
   type SnapshotDefect,
@@ -24,7 +24,7 @@ import {
   StateDigest,
   type StateFrame,
   type VerifiedChecksums,
-} from './snapshot-format.js';
+} from './snapshot-format.ts';
 
 const TEMPORARY_NAME = /^snapshot(\.\d+)?\.tmp$/;
 /** Each write is durable. One sync of a whole large file would hold up the writes of entries to the same disk. */

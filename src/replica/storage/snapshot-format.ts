@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
-import { causeText } from '../../base/errors.js';
-import type { ByteRange } from '../../storage/files/file-system.js';
+import { causeText } from '../../base/errors.ts';
+import type { ByteRange } from '../../storage/files/file-system.ts';
 import {
   BATCH_BLOCK_BYTES,
   blocksOf,
@@ -8,12 +8,12 @@ import {
   encodeOnlyHeader,
   HEADER_BYTES,
   type OnlyBatch,
-} from '../../storage/wal/batch-file.js';
-import { refuse } from '../../wire/fields.js';
-import { WireReader, WireWriter } from '../../wire/protobuf.js';
-import type { LogPosition } from '../core/replication/log.js';
-import { checkSnapshotFile, readSnapshotFile, writeSnapshotFile } from '../wire/replica.pb.js';
-import type { SnapshotPlace } from './log-storage.js';
+} from '../../storage/wal/batch-file.ts';
+import { refuse } from '../../wire/fields.ts';
+import { WireReader, WireWriter } from '../../wire/protobuf.ts';
+import type { LogPosition } from '../core/replication/log.ts';
+import { checkSnapshotFile, readSnapshotFile, writeSnapshotFile } from '../wire/replica.pb.ts';
+import type { SnapshotPlace } from './log-storage.ts';
 
 // The bytes of a snapshot file. A backup has the same format (docs/internals/replication.md, rule 42, backups).
 //

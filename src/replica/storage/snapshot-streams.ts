@@ -1,5 +1,5 @@
-import type { LogPosition, LogSnapshot } from '../core/replication/log.js';
-import type { SnapshotReader, SnapshotStreams, SnapshotWriter, StoredLog } from './log-storage.js';
+import type { LogPosition, LogSnapshot } from '../core/replication/log.ts';
+import type { SnapshotReader, SnapshotStreams, SnapshotWriter, StoredLog } from './log-storage.ts';
 
 // Converts between the two ways in which a log stores snapshots: whole, and as streams.
 

@@ -1,6 +1,6 @@
-import { type SegmentFileSystem, unlessMissing } from '../../storage/files/file-system.js';
-import { HEADER_BYTES } from '../../storage/wal/batch-file.js';
-import type { WritePlace } from './entry-places.js';
+import { type SegmentFileSystem, unlessMissing } from '../../storage/files/file-system.ts';
+import { HEADER_BYTES } from '../../storage/wal/batch-file.ts';
+import type { WritePlace } from './entry-places.ts';
 
 /** Covers the storage id and the start of the first record. */
 const SAMPLE_BYTES = 48;

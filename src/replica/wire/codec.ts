@@ -1,14 +1,14 @@
 // Encodes and decodes replica messages, the payloads of entries, and the state in a snapshot.
-import type { FromCluster } from '../../base/messages.js';
-import type { ReplicaMember } from '../../base/states.js';
-import { readId, refuse } from '../../wire/fields.js';
-import { readPayload, WireReader, WireWriter } from '../../wire/protobuf.js';
-import { listOf, MAX_ADDRESS_LENGTH } from '../core/membership/roster.js';
-import type { SeatList } from '../core/membership/seats.js';
-import type { LogEntry } from '../core/replication/log.js';
-import type { CommandBatch, ReplicaMessage } from '../core/replication/messages.js';
-import type { RememberedProposal } from '../core/replication/proposal-queue.js';
-import * as wire from './replica.pb.js';
+import type { FromCluster } from '../../base/messages.ts';
+import type { ReplicaMember } from '../../base/states.ts';
+import { readId, refuse } from '../../wire/fields.ts';
+import { readPayload, WireReader, WireWriter } from '../../wire/protobuf.ts';
+import { listOf, MAX_ADDRESS_LENGTH } from '../core/membership/roster.ts';
+import type { SeatList } from '../core/membership/seats.ts';
+import type { LogEntry } from '../core/replication/log.ts';
+import type { CommandBatch, ReplicaMessage } from '../core/replication/messages.ts';
+import type { RememberedProposal } from '../core/replication/proposal-queue.ts';
+import * as wire from './replica.pb.ts';
 
 // ---------------------------------------------------------------- messages
 

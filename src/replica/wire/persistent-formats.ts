@@ -1,8 +1,8 @@
 // What a replica with a persistent state machine stores (docs/internals/replication.md, rule 52, persistent machines).
 import { crc32 } from 'node:zlib';
-import type { SeatList } from '../core/membership/seats.js';
-import type { Bookmark } from '../core/replication/resume-rules.js';
-import { encodeStateHeader, type StateHeader } from './codec.js';
+import type { SeatList } from '../core/membership/seats.ts';
+import type { Bookmark } from '../core/replication/resume-rules.ts';
+import { encodeStateHeader, type StateHeader } from './codec.ts';
 
 /**
  * A checkpoint has two chunks: this marker, and the real header. Its version stops a reader without checkpoints, which would otherwise

@@ -1,7 +1,7 @@
 // Generated from proto/replica.proto by `npm run generate`. Do not edit.
-import { isClusterName } from '../../base/names.js';
-import { readEnum, readId, readInteger, readPositive, refuse } from '../../wire/fields.js';
-import type { WireInteger, WireReader, WireWriter } from '../../wire/protobuf.js';
+import { isClusterName } from '../../base/names.ts';
+import { readEnum, readId, readInteger, readPositive, refuse } from '../../wire/fields.ts';
+import type { WireInteger, WireReader, WireWriter } from '../../wire/protobuf.ts';
 
 export const ROLES = ['voter', 'staging', 'learner'] as const;
 

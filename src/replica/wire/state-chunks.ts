@@ -1,8 +1,8 @@
 // The state in a snapshot is a sequence of chunks, each after its length. The first is a `StateHeader`, and the others come
 // from the state machine. On disk and on the network, that sequence is cut into pieces at any byte.
-import { GraftError } from '../../base/errors.js';
-import type { SeatList } from '../core/membership/seats.js';
-import { decodeStateHeader, type StateHeader } from './codec.js';
+import { GraftError } from '../../base/errors.ts';
+import type { SeatList } from '../core/membership/seats.ts';
+import { decodeStateHeader, type StateHeader } from './codec.ts';
 
 const LENGTH_BYTES = 4;
 /** Small arrays are allocated faster with zeros. */

@@ -1,11 +1,11 @@
-import type { BackOff } from '../../base/backoff.js';
-import { causeText, fullCauseText, GraftError, MAX_CAUSES } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import type { WorkState } from '../../base/states.js';
-import { AsyncContext } from '../async-context.js';
-import type { Timers } from '../clock.js';
-import { within } from '../timeouts.js';
-import { sleepOrThrow } from './sleep.js';
+import type { BackOff } from '../../base/backoff.ts';
+import { causeText, fullCauseText, GraftError, MAX_CAUSES } from '../../base/errors.ts';
+import type { Term } from '../../base/messages.ts';
+import type { WorkState } from '../../base/states.ts';
+import { AsyncContext } from '../async-context.ts';
+import type { Timers } from '../clock.ts';
+import { within } from '../timeouts.ts';
+import { sleepOrThrow } from './sleep.ts';
 
 /** A leadership, as the work under `lead()` receives it. */
 export interface Leadership {

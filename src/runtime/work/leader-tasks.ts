@@ -1,9 +1,9 @@
-import { GraftError } from '../../base/errors.js';
-import type { Term } from '../../base/messages.js';
-import { WORK_STATES, type WorkState } from '../../base/states.js';
-import { onAbort, within } from '../timeouts.js';
-import type { LeadSettings } from './lead-options.js';
-import { LeaderTask, type LeaderTaskDeps, type Work } from './leader-task.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Term } from '../../base/messages.ts';
+import { WORK_STATES, type WorkState } from '../../base/states.ts';
+import { onAbort, within } from '../timeouts.ts';
+import type { LeadSettings } from './lead-options.ts';
+import { LeaderTask, type LeaderTaskDeps, type Work } from './leader-task.ts';
 
 /** The state of all work of one node, with what the node needs to decide whether it campaigns. */
 export interface WorkStatus {

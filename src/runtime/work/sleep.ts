@@ -1,6 +1,6 @@
-import { checkValue, milliseconds } from '../../base/options.js';
-import type { Timers } from '../clock.js';
-import { sleepUnlessAborted } from '../timeouts.js';
+import { checkValue, milliseconds } from '../../base/options.ts';
+import type { Timers } from '../clock.ts';
+import { sleepUnlessAborted } from '../timeouts.ts';
 
 const DURATION = milliseconds(0);
 

@@ -1,5 +1,5 @@
 // Which times a pause skips. Runs that were due before it began are still made up afterwards.
-import type { ScheduleLeader, SchedulePause, ScheduleRecord, Timetable } from './schedule.js';
+import type { ScheduleLeader, SchedulePause, ScheduleRecord, Timetable } from './schedule.ts';
 
 /** Beyond this, the latest two are merged. That takes as many pauses without the backlog having been made up. */
 const MAX_PAUSES = 4;

@@ -1,9 +1,9 @@
 // The stored form of a schedule's record; see docs/internals/formats.md.
-import { fieldsOf, isCount, tryParseJson } from '../../base/json.js';
-import { isNodeId } from '../../base/names.js';
-import { shortLine } from '../../base/printable.js';
-import { MAX_RUN_ERROR_LENGTH, MAX_RUNS, withoutOldest } from './run-history.js';
-import { isTime, type PastRun, RUN_STATES, type RunStatus, type ScheduleRecord } from './schedule.js';
+import { fieldsOf, isCount, tryParseJson } from '../../base/json.ts';
+import { isNodeId } from '../../base/names.ts';
+import { shortLine } from '../../base/printable.ts';
+import { MAX_RUN_ERROR_LENGTH, MAX_RUNS, withoutOldest } from './run-history.ts';
+import { isTime, type PastRun, RUN_STATES, type RunStatus, type ScheduleRecord } from './schedule.ts';
 
 /** The width of users' columns. It is counted in bytes, which is safe for both kinds of limit. */
 export const MAX_RECORD_LENGTH = 2_048;

@@ -1,7 +1,7 @@
 // What an operator's request changes in the record of a schedule.
-import { withResumption } from './pauses.js';
-import { newestRun } from './run-history.js';
-import { awaitsAttempt } from './run-rules.js';
+import { withResumption } from './pauses.ts';
+import { newestRun } from './run-history.ts';
+import { awaitsAttempt } from './run-rules.ts';
 import {
   type RunStatus,
   revised,
@@ -9,7 +9,7 @@ import {
   type ScheduleRecord,
   type Timetable,
   unlessFuture,
-} from './schedule.js';
+} from './schedule.ts';
 
 /** A number is the scheduled time to run the job for. With `trigger`, the leader chooses the time. */
 export type ScheduleCommand = 'trigger' | 'pause' | 'resume' | number;

@@ -1,6 +1,6 @@
 // The past runs in a schedule's record. Only the number of a rerun's attempt depends on them, so they may be lost.
-import { shortLine } from '../../base/printable.js';
-import type { PastRun, RunOutcome, RunStatus, ScheduleRecord } from './schedule.js';
+import { shortLine } from '../../base/printable.ts';
+import type { PastRun, RunOutcome, RunStatus, ScheduleRecord } from './schedule.ts';
 
 export const MAX_RUN_ERROR_LENGTH = 80;
 export const MAX_RUNS = 20;

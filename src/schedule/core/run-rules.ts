@@ -1,6 +1,6 @@
 // What becomes of a run once it has started: its outcome, its retries, and its repetition after an interruption. These are
 // pure functions of the record and the date. schedule-rules.ts decides which run starts.
-import { newestRun, withEnd, withHistory } from './run-history.js';
+import { newestRun, withEnd, withHistory } from './run-history.ts';
 import {
   MAX_SKEW_MS,
   type RunOutcome,
@@ -11,7 +11,7 @@ import {
   type ScheduleRecord,
   type ScheduleStep,
   unlessFuture,
-} from './schedule.js';
+} from './schedule.ts';
 
 /** The backoff of retries stops doubling here. */
 const MAX_RETRY_DELAY_MS = 3_600_000;

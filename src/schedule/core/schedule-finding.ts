@@ -1,5 +1,5 @@
-import { degraded, type Finding } from '../../base/verdict.js';
-import type { ScheduleStatus } from './schedule.js';
+import { degraded, type Finding } from '../../base/verdict.ts';
+import type { ScheduleStatus } from './schedule.ts';
 
 /** Returns at most one finding, even for a schedule that is blocked, overdue and failing at once. */
 export function scheduleFinding(

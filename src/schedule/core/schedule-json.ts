@@ -1,11 +1,11 @@
 // The status of schedules as it travels to operators. It is the same JSON for clusters and for both kinds of pool.
 
-import { fieldsOf, isCount, type JsonObject, readValidItems, tryParseJson } from '../../base/json.js';
-import { isClusterName } from '../../base/names.js';
-import { shortLine } from '../../base/printable.js';
-import { readPastRuns, readRunStatus } from './record-json.js';
-import { isTime, type ScheduleCounts, type ScheduleStatus } from './schedule.js';
-import type { ShardStatus } from './schedule-status.js';
+import { fieldsOf, isCount, type JsonObject, readValidItems, tryParseJson } from '../../base/json.ts';
+import { isClusterName } from '../../base/names.ts';
+import { shortLine } from '../../base/printable.ts';
+import { readPastRuns, readRunStatus } from './record-json.ts';
+import { isTime, type ScheduleCounts, type ScheduleStatus } from './schedule.ts';
+import type { ShardStatus } from './schedule-status.ts';
 
 /** The most entries that are read from one message. */
 const MAX_LISTED = 2_000;

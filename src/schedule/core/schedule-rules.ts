@@ -4,9 +4,9 @@
 // follow. A finished run is never repeated, because `afterMs` has passed it and no gap contains it. No run is missed
 // unnoticed, because `afterMs` advances only by starting a run or by a step that names what it skips. Neither depends on
 // clocks agreeing.
-import { withoutPauses, withPausesPassed } from './pauses.js';
-import { runsOf } from './run-history.js';
-import { continueLastRun, withOutcome, withStart } from './run-rules.js';
+import { withoutPauses, withPausesPassed } from './pauses.ts';
+import { runsOf } from './run-history.ts';
+import { continueLastRun, withOutcome, withStart } from './run-rules.ts';
 import {
   isRemoved,
   MAX_SKEW_MS,
@@ -18,7 +18,7 @@ import {
   type ScheduleStep,
   type SkippedRuns,
   type Timetable,
-} from './schedule.js';
+} from './schedule.ts';
 
 /** Shorter skips are routine with `missed: 'latest'`, and would push the gap of a wrong date out of the record. */
 const MIN_GAP_MS = 3_600_000;

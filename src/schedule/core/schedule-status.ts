@@ -1,6 +1,6 @@
 // What operators see of a record, and of a group of schedules.
-import { runsOf } from './run-history.js';
-import { type ScheduleCounts, type ScheduleRecord, type ScheduleStatus, unlessFuture } from './schedule.js';
+import { runsOf } from './run-history.ts';
+import { type ScheduleCounts, type ScheduleRecord, type ScheduleStatus, unlessFuture } from './schedule.ts';
 
 const OVERDUE_MS = 60_000;
 

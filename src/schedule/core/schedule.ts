@@ -1,6 +1,6 @@
 // The status and the stored record of a schedule. schedule-rules.ts and run-rules.ts decide how the record changes.
 
-import type { Term } from '../../base/messages.js';
+import type { Term } from '../../base/messages.ts';
 
 export const RUN_STATES = ['running', 'finished', 'failed', 'interrupted', 'abandoned'] as const;
 

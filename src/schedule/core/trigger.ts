@@ -1,9 +1,9 @@
 // An operator's request to the leader of a schedule, and its outcome, as they travel between processes and threads.
-import type { Term } from '../../base/messages.js';
-import { isClusterName } from '../../base/names.js';
-import { shortLine } from '../../base/printable.js';
-import type { ScheduleCommand } from './request-rules.js';
-import { isTime } from './schedule.js';
+import type { Term } from '../../base/messages.ts';
+import { isClusterName } from '../../base/names.ts';
+import { shortLine } from '../../base/printable.ts';
+import type { ScheduleCommand } from './request-rules.ts';
+import { isTime } from './schedule.ts';
 
 export interface TriggerRequest {
   readonly schedule: string;

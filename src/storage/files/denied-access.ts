@@ -1,8 +1,8 @@
 import { access, constants, readdir, realpath, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { GraftError, isError } from '../../base/errors.js';
-import { errnoOf, logFailure } from './file-system.js';
-import { isDataFile } from './ownership.js';
+import { GraftError, isError } from '../../base/errors.ts';
+import { errnoOf, logFailure } from './file-system.ts';
+import { isDataFile } from './ownership.ts';
 
 /**
  * The error for a log that could not be opened. After `EACCES`, it names the file, its owner and the command that fixes it.

@@ -1,8 +1,8 @@
 import { constants, write } from 'node:fs';
 import nodeFs from 'node:fs/promises';
-import { errnoOf, type LogFileHandle, type SegmentFileSystem } from './file-system.js';
-import { LOCAL_FILE_SYSTEMS, type NodeCalls, type NodeFile, nodeFileSystem } from './node-file-system.js';
-import { allocatePages } from './reused-memory.js';
+import { errnoOf, type LogFileHandle, type SegmentFileSystem } from './file-system.ts';
+import { LOCAL_FILE_SYSTEMS, type NodeCalls, type NodeFile, nodeFileSystem } from './node-file-system.ts';
+import { allocatePages } from './reused-memory.ts';
 
 /** The offset and the length of a direct write are multiples of this. */
 const BLOCK_BYTES = 4096;

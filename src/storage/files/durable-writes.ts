@@ -1,5 +1,5 @@
-import type { BasicFileHandle, FileIdentity, LogFileSystem } from './file-system.js';
-import { unlessMissing } from './file-system.js';
+import type { BasicFileHandle, FileIdentity, LogFileSystem } from './file-system.ts';
+import { unlessMissing } from './file-system.ts';
 
 /** The mode that Go graft gives its vote file, so that a service's group can share it. */
 const LOG_FILE_MODE = 0o660;

@@ -1,4 +1,4 @@
-import { causeText, GraftError, type GraftErrorCode, isError } from '../../base/errors.js';
+import { causeText, GraftError, type GraftErrorCode, isError } from '../../base/errors.ts';
 
 /**
  * The file operations that a log needs. Tests substitute them to record, pause or fail calls, or to simulate a disk.

@@ -2,9 +2,9 @@
 // `graft init` creates: unlike an option, it is lost together with the volume (docs/internals/replication.md, rule 40).
 import { lstat, unlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { createFile } from './durable-writes.js';
-import { unlessMissing } from './file-system.js';
-import { nodeFileSystem, syncDirectory } from './node-file-system.js';
+import { createFile } from './durable-writes.ts';
+import { unlessMissing } from './file-system.ts';
+import { nodeFileSystem, syncDirectory } from './node-file-system.ts';
 
 /** The name of the file, which is empty. */
 const MARK_NAME = 'may-found';

@@ -1,5 +1,5 @@
-import { causeText, GraftError } from '../../base/errors.js';
-import type { FoundingMark } from './founding-mark.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import type { FoundingMark } from './founding-mark.ts';
 
 const POLL_MS = 250;
 

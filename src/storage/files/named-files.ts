@@ -2,7 +2,7 @@
 import { fstatSync, type Stats } from 'node:fs';
 import { lstat, readdir, readlink, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join } from 'node:path';
-import { errnoOf, unlessMissing } from './file-system.js';
+import { errnoOf, unlessMissing } from './file-system.ts';
 
 export interface NamedFile {
   /** Without symbolic links, unless it names a descriptor. */

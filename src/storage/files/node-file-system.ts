@@ -1,10 +1,10 @@
 import { constants, type StatsFs, statSync } from 'node:fs';
 import nodeFs, { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { isError } from '../../base/errors.js';
-import type { ByteRange, LogFileHandle, SegmentFileSystem } from './file-system.js';
-import { errnoOf } from './file-system.js';
-import { createOwned, giveAwayDirectory } from './ownership.js';
+import { isError } from '../../base/errors.ts';
+import type { ByteRange, LogFileHandle, SegmentFileSystem } from './file-system.ts';
+import { errnoOf } from './file-system.ts';
+import { createOwned, giveAwayDirectory } from './ownership.ts';
 
 /**
  * Local file systems, by their statfs(2) magic number. Only one kernel can have such a file system mounted at a time; a
@@ -146,9 +146,9 @@ export async function syncDirectory(path: string): Promise<void> {
 
 /**
  * Blocks are counted in units of `frsize`. `bsize` is the preferred size of a transfer, which is usually the same, but far
- * larger on virtiofs. Older versions of Node.js report only `bsize`.
+ * larger on virtiofs. Node.js reports `frsize` only since 26.1.
  */
-function freeBytesOf({ blocks, bfree, bavail, bsize, frsize }: StatsFs & { readonly frsize?: number }): number {
+function freeBytesOf({ blocks, bfree, bavail, bsize, frsize }: StatsFs): number {
   // A file system without a size, such as ramfs or some FUSE daemons, reports zeros.
   if (blocks === 0) return Number.POSITIVE_INFINITY;
   // Root can run on the reserved blocks, but not in every container. So they count only once nothing else is left.

@@ -9,8 +9,8 @@ import { constants, existsSync, fchmod, fchown, fstatSync, type Stats } from 'no
 import { access, type FileHandle, lstat, open, opendir, readdir, stat, unlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { errnoOf, unlessMissing } from './file-system.js';
-import { isSameFile } from './named-files.js';
+import { errnoOf, unlessMissing } from './file-system.ts';
+import { isSameFile } from './named-files.ts';
 
 type Owner = Pick<Stats, 'uid' | 'gid'>;
 

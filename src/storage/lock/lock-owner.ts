@@ -1,8 +1,8 @@
 import { readFile, stat, statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
-import { fieldsOf, tryParseJson } from '../../base/json.js';
-import { LOCAL_FILE_SYSTEMS } from '../files/node-file-system.js';
-import { isAlive } from './liveness-socket.js';
+import { fieldsOf, tryParseJson } from '../../base/json.ts';
+import { LOCAL_FILE_SYSTEMS } from '../files/node-file-system.ts';
+import { isAlive } from './liveness-socket.ts';
 
 /** The record of a lock's owner. */
 export interface LockOwner {

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { readlink, symlink, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { GraftError } from '../../base/errors.js';
-import { errnoOf } from '../files/file-system.js';
-import { LivenessSocket, removeLivenessSocket } from './liveness-socket.js';
-import { describeSelf, formatOwner, type LockOwner, lifeOf, type OwnerLife, parseOwner } from './lock-owner.js';
+import { GraftError } from '../../base/errors.ts';
+import { errnoOf } from '../files/file-system.ts';
+import { LivenessSocket, removeLivenessSocket } from './liveness-socket.ts';
+import { describeSelf, formatOwner, type LockOwner, lifeOf, type OwnerLife, parseOwner } from './lock-owner.ts';
 
 /** What error messages call the locked file and its user. */
 export interface LockNames {

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
-import { OverwrittenFile, replaceFile } from '../files/durable-writes.js';
-import { type BasicFileHandle, errnoOf, type LogFileSystem, readIfThere } from '../files/file-system.js';
-import { ReusedMemory } from '../files/reused-memory.js';
+import { OverwrittenFile, replaceFile } from '../files/durable-writes.ts';
+import { type BasicFileHandle, errnoOf, type LogFileSystem, readIfThere } from '../files/file-system.ts';
+import { ReusedMemory } from '../files/reused-memory.ts';
 
 /**
  * A batch file is a sequence of batches, one per durable write. A pool voter's journal is such a file, and so is a

@@ -18,7 +18,7 @@ const MAX_WAITING = 100_000;
 
 /**
  * Makes records durable, one write at a time. Records that arrive during a write are batched into the next one (rule
- * P1, votes; docs/internals/replication.md, section 4).
+ * P1, votes; docs/internals/storage.md#segments).
  */
 export class GroupCommit<Item> {
   readonly #deps: GroupCommitDeps<Item>;

@@ -1,6 +1,6 @@
-import { GraftError } from '../../base/errors.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
-import { pause } from '../../runtime/timeouts.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import { pause } from '../../runtime/timeouts.ts';
 
 /** Options of a {@link NodeClock}. */
 export interface NodeClockOptions {

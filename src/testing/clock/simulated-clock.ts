@@ -1,9 +1,9 @@
 import { AssertionError } from 'node:assert';
 import { setImmediate } from 'node:timers';
-import { GraftError } from '../../base/errors.js';
-import { invalidOption } from '../../base/options.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
-import { EventQueue } from '../../runtime/event-queue.js';
+import { GraftError } from '../../base/errors.ts';
+import { invalidOption } from '../../base/options.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import { EventQueue } from '../../runtime/event-queue.ts';
 
 /** More events than this at one instant are treated as an infinite loop. */
 const MAX_EVENTS_PER_INSTANT = 1_000_000;

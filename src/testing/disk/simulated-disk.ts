@@ -1,6 +1,6 @@
-import type { Rng } from '../../base/random.js';
-import type { Overwrite } from '../../storage/files/durable-writes.js';
-import type { FileIdentity, LogFileHandle, SegmentFileSystem } from '../../storage/files/file-system.js';
+import type { Rng } from '../../base/random.ts';
+import type { Overwrite } from '../../storage/files/durable-writes.ts';
+import type { FileIdentity, LogFileHandle, SegmentFileSystem } from '../../storage/files/file-system.ts';
 
 /** A file. `cached` holds the bytes that processes read, `synced` those that a power cut leaves. */
 interface Inode {

@@ -1,15 +1,18 @@
-import { parseClusterName, parseNodeId } from '../../base/names.js';
-import type { CleaningLimits } from '../../host/storage/cleaner.js';
-import type { HostStorage, HostStoragePorts, SharedLog } from '../../host/storage/host-storage.js';
-import { SegmentedSharedLog } from '../../host/storage/shared-log.js';
-import { inMicrotask } from '../clock/simulated-clock.js';
-import { SIMULATED_SEGMENT_BYTES, type SimulatedLogStorageOptions, SimulatedStorage } from './simulated-log-storage.js';
+import { parseClusterName, parseNodeId } from '../../base/names.ts';
+import type { CleaningLimits } from '../../host/storage/cleaner.ts';
+import type { HostStorage, HostStoragePorts, SharedLog } from '../../host/storage/host-storage.ts';
+import { SegmentedSharedLog } from '../../host/storage/shared-log.ts';
+import { inMicrotask } from '../clock/simulated-clock.ts';
+import { SIMULATED_SEGMENT_BYTES, type SimulatedLogStorageOptions, SimulatedStorage } from './simulated-log-storage.ts';
 
 /** Options of {@link SimulatedHostStorage}. */
 export interface SimulatedHostStorageOptions extends Omit<SimulatedLogStorageOptions, 'owner'> {
   /** The cluster's name and the host's id. */
   readonly owner: { readonly cluster: string; readonly id: string };
-  /** Default: cleaning starts at 16 segments and moves a quarter of a segment at a time, so that short tests reach it. */
+  /**
+   * Default: cleaning starts at 16 segments and moves a quarter of a segment at a time, so that short tests reach it.
+   * @internal
+   */
   readonly cleaning?: Partial<CleaningLimits> | undefined;
 }
 

@@ -1,9 +1,9 @@
-import type { Rng } from '../../base/random.js';
-import type { LogOwner, LogPorts, LogStorage, StoredLog } from '../../replica/storage/log-storage.js';
-import { SegmentedLog } from '../../replica/storage/segmented-log.js';
-import type { SegmentFileSystem } from '../../storage/files/file-system.js';
-import { type Passage, SimulatedDisk } from './simulated-disk.js';
-import { never } from './write-faults.js';
+import type { Rng } from '../../base/random.ts';
+import type { LogOwner, LogPorts, LogStorage, StoredLog } from '../../replica/storage/log-storage.ts';
+import { SegmentedLog } from '../../replica/storage/segmented-log.ts';
+import type { SegmentFileSystem } from '../../storage/files/file-system.ts';
+import { type Passage, SimulatedDisk } from './simulated-disk.ts';
+import { never } from './write-faults.ts';
 
 export interface SimulatedLogStorageOptions {
   readonly owner: LogOwner;

@@ -1,7 +1,7 @@
-import type { Rng } from '../../base/random.js';
-import type { Clock } from '../../runtime/clock.js';
-import { type DiskPlan, WRITE_STEPS } from '../engine/plan.js';
-import type { Passage, WriteStep } from './simulated-disk.js';
+import type { Rng } from '../../base/random.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { type DiskPlan, WRITE_STEPS } from '../engine/plan.ts';
+import type { Passage, WriteStep } from './simulated-disk.ts';
 
 /** The steps of a write, by number. An overwrite has only two steps, and each corresponds to three steps of a new file. */
 const STEPS: readonly (readonly WriteStep[])[] = [

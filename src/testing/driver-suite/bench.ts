@@ -1,11 +1,11 @@
 import { AssertionError } from 'node:assert';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import type { GraftError } from '../../base/errors.js';
-import type { Message, MessageKind } from '../../base/messages.js';
-import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../../base/names.js';
-import type { DriverContext, DriverPeer, NodeControls, RpcDriver } from '../../election/rpc-driver.js';
-import type { Inquirer } from '../../transport/control/inquirer.js';
-import { describeDifferences, isSame, roundOf, route } from './samples.js';
+import type { GraftError } from '../../base/errors.ts';
+import type { Message, MessageKind } from '../../base/messages.ts';
+import { type ClusterName, type NodeId, parseClusterName, parseNodeId } from '../../base/names.ts';
+import type { DriverContext, DriverPeer, NodeControls, RpcDriver } from '../../election/rpc-driver.ts';
+import type { Inquirer } from '../../transport/control/inquirer.ts';
+import { describeDifferences, isSame, roundOf, route } from './samples.ts';
 
 /** The time after which a message is sent again, in milliseconds. Only drivers that may lose messages need it. */
 const RESEND_MS = 50;
@@ -228,8 +228,7 @@ export class RecordingPeer {
     this.received.push(message);
     const round = roundOf(message);
     if (round === undefined) return;
-    const rounds = this.#roundsReceived.get(message.kind) ?? new Set();
-    this.#roundsReceived.set(message.kind, rounds.add(round));
+    this.#roundsReceived.getOrInsertComputed(message.kind, () => new Set()).add(round);
   }
 }
 

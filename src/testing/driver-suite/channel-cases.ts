@@ -1,10 +1,10 @@
 import assert from 'node:assert';
-import type { NodeId } from '../../base/names.js';
-import type { DriverPeer, RpcDriver } from '../../election/rpc-driver.js';
-import type { Channel, ChannelDriver } from '../../transport/channel-driver.js';
-import type { PeerChannel, PeerChannelDriver } from '../../transport/peer-channel-driver.js';
-import type { Bench, DriverCase, RecordingPeer } from './bench.js';
-import { patternOf } from './samples.js';
+import type { NodeId } from '../../base/names.ts';
+import type { DriverPeer, RpcDriver } from '../../election/rpc-driver.ts';
+import type { Channel, ChannelDriver } from '../../transport/channel-driver.ts';
+import type { PeerChannel, PeerChannelDriver } from '../../transport/peer-channel-driver.ts';
+import type { Bench, DriverCase, RecordingPeer } from './bench.ts';
+import { patternOf } from './samples.ts';
 
 /** The longest payload that is tried if a channel declares no limit, or a greater one. */
 export const MAX_TRIED_BYTES = 1_024 * 1_024;

@@ -1,12 +1,12 @@
 import assert from 'node:assert';
-import { GraftError } from '../../base/errors.js';
-import { type JsonObject, parseJsonObject } from '../../base/json.js';
-import type { NodeId } from '../../base/names.js';
-import type { AdminReply, NodeControls } from '../../election/rpc-driver.js';
-import { type AdminMessage, decodeAdminResponse, encodeAdminRequest } from '../../transport/control/admin.js';
-import type { Inquirer, Question } from '../../transport/control/inquirer.js';
-import type { Bench, DriverCase, RecordingPeer } from './bench.js';
-import { patternOf } from './samples.js';
+import { GraftError } from '../../base/errors.ts';
+import { type JsonObject, parseJsonObject } from '../../base/json.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { AdminReply, NodeControls } from '../../election/rpc-driver.ts';
+import { type AdminMessage, decodeAdminResponse, encodeAdminRequest } from '../../transport/control/admin.ts';
+import type { Inquirer, Question } from '../../transport/control/inquirer.ts';
+import type { Bench, DriverCase, RecordingPeer } from './bench.ts';
+import { patternOf } from './samples.ts';
 
 /** Longer than two responses. */
 const BACKUP_BYTES = 1_200_000;

@@ -1,6 +1,6 @@
 import assert from 'node:assert';
-import type { Bench, DriverCase, RecordingPeer } from './bench.js';
-import { heartbeat, PLAIN_SAMPLES, voteResponse } from './samples.js';
+import type { Bench, DriverCase, RecordingPeer } from './bench.ts';
+import { heartbeat, PLAIN_SAMPLES, voteResponse } from './samples.ts';
 
 /**
  * The number of drivers that are started one after the other. If a driver resolves `init` a moment too early, one of

@@ -1,7 +1,7 @@
 import assert from 'node:assert';
-import type { Bench, DriverCase } from './bench.js';
-import { type ChannelPeer, carry, Inbox, MAX_TRIED_BYTES, replica } from './channel-cases.js';
-import { patternOf } from './samples.js';
+import type { Bench, DriverCase } from './bench.ts';
+import { type ChannelPeer, carry, Inbox, MAX_TRIED_BYTES, replica } from './channel-cases.ts';
+import { patternOf } from './samples.ts';
 
 /** Opens a named channel as a host does, after `init`. Returns the same node with that channel. */
 function named(bench: Bench, peer: ChannelPeer, name: string): ChannelPeer {

@@ -1,6 +1,6 @@
 import assert from 'node:assert';
-import type { DriverCase } from './bench.js';
-import { heartbeat, SAMPLES, voteResponse } from './samples.js';
+import type { DriverCase } from './bench.ts';
+import { heartbeat, SAMPLES, voteResponse } from './samples.ts';
 
 const CASES: readonly DriverCase[] = [
   {

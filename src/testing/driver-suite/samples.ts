@@ -1,6 +1,6 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
-import type { Heartbeat, Message, MessageKind, VoteRequest, VoteResponse } from '../../base/messages.js';
-import { type NodeId, parseNodeId } from '../../base/names.js';
+import type { Heartbeat, Message, MessageKind, VoteRequest, VoteResponse } from '../../base/messages.ts';
+import { type NodeId, parseNodeId } from '../../base/names.ts';
 
 const SENDER = parseNodeId('sender');
 const MAX_LENGTH_ID = parseNodeId('x'.repeat(128));

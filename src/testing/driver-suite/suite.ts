@@ -1,4 +1,4 @@
-import { checkOptions, type OptionNames } from '../../base/options.js';
+import { checkOptions, type OptionNames } from '../../base/options.ts';
 import {
   Bench,
   DEFAULT_LIMITS,
@@ -7,13 +7,13 @@ import {
   NO_CAPABILITIES,
   type SuiteLimits,
   type SuiteNetwork,
-} from './bench.js';
-import { CHANNEL_CASES, PEER_CHANNEL_CASES } from './channel-cases.js';
-import { CONTROL_CASES } from './control-cases.js';
-import { CLUSTER_CASES, CONTENT_CASES, DELIVERY_CASES } from './delivery-cases.js';
-import { CLOSE_CASES, START_CASES } from './lifecycle-cases.js';
-import { NAMED_CHANNEL_CASES } from './named-channel-cases.js';
-import { PEER_CASES } from './peer-cases.js';
+} from './bench.ts';
+import { CHANNEL_CASES, PEER_CHANNEL_CASES } from './channel-cases.ts';
+import { CONTROL_CASES } from './control-cases.ts';
+import { CLUSTER_CASES, CONTENT_CASES, DELIVERY_CASES } from './delivery-cases.ts';
+import { CLOSE_CASES, START_CASES } from './lifecycle-cases.ts';
+import { NAMED_CHANNEL_CASES } from './named-channel-cases.ts';
+import { PEER_CASES } from './peer-cases.ts';
 
 /**
  * The two functions of a test runner that the suite needs. vitest, node:test, jest and mocha (`test: it`) have them.

@@ -1,4 +1,4 @@
-import type { MessageKindOf, Occurrence } from './monitor.js';
+import type { MessageKindOf, Occurrence } from './monitor.ts';
 
 type Matcher<Event, World> = (event: Event, world: World) => boolean;
 

@@ -1,5 +1,5 @@
-import type { PlanRandom } from '../random.js';
-import { type CommonFault, type Death, type DiskPlan, type NetworkPlan, type Whom, WRITE_STEPS } from './plan.js';
+import type { PlanRandom } from '../random.ts';
+import { type CommonFault, type Death, type DiskPlan, type NetworkPlan, type Whom, WRITE_STEPS } from './plan.ts';
 
 /** What drawing a common fault depends on. */
 interface CommonFaultBasis {

@@ -1,8 +1,8 @@
-import type { Clock } from '../../runtime/clock.js';
-import type { DiskFaults } from '../disk/write-faults.js';
-import type { Direction } from '../network/links.js';
-import type { MemoryNetwork } from '../network/memory-network.js';
-import type { CommonFault, Death, NetworkPlan, Whom } from './plan.js';
+import type { Clock } from '../../runtime/clock.ts';
+import type { DiskFaults } from '../disk/write-faults.ts';
+import type { Direction } from '../network/links.ts';
+import type { MemoryNetwork } from '../network/memory-network.ts';
+import type { CommonFault, Death, NetworkPlan, Whom } from './plan.ts';
 
 /** A machine, as faults and worlds control it. */
 export interface FaultTarget {

@@ -1,16 +1,16 @@
-import { causeText, GraftError, type GraftErrorCode } from '../../base/errors.js';
-import type { Rng } from '../../base/random.js';
-import type { Clock, Timer } from '../../runtime/clock.js';
-import { timePassed } from '../../runtime/timeouts.js';
-import type { Work } from '../../runtime/work/leader-task.js';
-import { NodeClock } from '../clock/node-clock.js';
-import { type Passage, SimulatedDisk, type WriteStep } from '../disk/simulated-disk.js';
-import { WriteFaults } from '../disk/write-faults.js';
-import type { MemoryNetwork } from '../network/memory-network.js';
-import { MockRpcDriver } from '../network/mock-rpc-driver.js';
-import { derivedRng } from '../random.js';
-import type { FaultTarget } from './fault-injector.js';
-import type { Death, DiskPlan } from './plan.js';
+import { causeText, GraftError, type GraftErrorCode } from '../../base/errors.ts';
+import type { Rng } from '../../base/random.ts';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import { timePassed } from '../../runtime/timeouts.ts';
+import type { Work } from '../../runtime/work/leader-task.ts';
+import { NodeClock } from '../clock/node-clock.ts';
+import { type Passage, SimulatedDisk, type WriteStep } from '../disk/simulated-disk.ts';
+import { WriteFaults } from '../disk/write-faults.ts';
+import type { MemoryNetwork } from '../network/memory-network.ts';
+import { MockRpcDriver } from '../network/mock-rpc-driver.ts';
+import { derivedRng } from '../random.ts';
+import type { FaultTarget } from './fault-injector.ts';
+import type { Death, DiskPlan } from './plan.ts';
 
 /** What a process runs: a node, a pool member, a voter or a replica. */
 export interface Program {

@@ -1,4 +1,4 @@
-import { checkOptions, type OptionNames } from '../../base/options.js';
+import { checkOptions, type OptionNames } from '../../base/options.ts';
 
 /** What every plan has. A plan is plain data: everything that a seed decides before the world starts. */
 export interface PlanOf<Fault> {

@@ -1,4 +1,4 @@
-import type { Timings } from '../../base/timings.js';
+import type { Timings } from '../../base/timings.ts';
 
 /** The timings of a plan. Only the library's own simulations set `processTimings`, so no public type has that field. */
 export interface PlanTimings {

@@ -1,4 +1,4 @@
-import type { Breach, HearerOf, Occurrence } from './monitor.js';
+import type { Breach, HearerOf, Occurrence } from './monitor.ts';
 
 /** Writes one line for each event of a world. The same seed always produces the same lines. */
 export class TraceOf<Event extends Occurrence> implements HearerOf<Event, { readonly nowMs: number }> {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { causeText, isError } from '../../base/errors.js';
-import type { CoverageCondition } from './coverage.js';
+import { causeText, isError } from '../../base/errors.ts';
+import type { CoverageCondition } from './coverage.ts';
 import {
   type Breach,
   type HearerOf,
@@ -8,9 +8,9 @@ import {
   InvariantViolation,
   type Observers,
   type Occurrence,
-} from './monitor.js';
-import type { PlanOf } from './plan.js';
-import { type PlanFormat, TraceOf } from './report.js';
+} from './monitor.ts';
+import type { PlanOf } from './plan.ts';
+import { type PlanFormat, TraceOf } from './report.ts';
 
 /** The part of a plan that the runner needs. */
 export interface ScheduledPlan {

@@ -7,13 +7,13 @@
 //   monitor.ts          dispatches events to invariants, listeners and the trace (report.ts)
 
 import { AssertionError } from 'node:assert';
-import { GraftError } from '../../base/errors.js';
-import { DEFAULT_LIMIT_MS, hasSettled, SimulatedClock } from '../clock/simulated-clock.js';
-import type { Direction } from '../network/links.js';
-import { type FrameEvent, type FrameFacts, MemoryNetwork } from '../network/memory-network.js';
-import { derivedRng } from '../random.js';
-import { type EndOfFault, FaultInjector, type FaultTarget } from './fault-injector.js';
-import type { MachineDeps, ProcessEvent } from './machine.js';
+import { GraftError } from '../../base/errors.ts';
+import { DEFAULT_LIMIT_MS, hasSettled, SimulatedClock } from '../clock/simulated-clock.ts';
+import type { Direction } from '../network/links.ts';
+import { type FrameEvent, type FrameFacts, MemoryNetwork } from '../network/memory-network.ts';
+import { derivedRng } from '../random.ts';
+import { type EndOfFault, FaultInjector, type FaultTarget } from './fault-injector.ts';
+import type { MachineDeps, ProcessEvent } from './machine.ts';
 import {
   type Breach,
   type InvariantLabel,
@@ -21,8 +21,8 @@ import {
   Monitor,
   type Observers,
   type Occurrence,
-} from './monitor.js';
-import type { CommonFault, NetworkPlan, Whom } from './plan.js';
+} from './monitor.ts';
+import type { CommonFault, NetworkPlan, Whom } from './plan.ts';
 
 /** The events that every world emits. */
 export type EngineEvent<Fault> =

@@ -1,7 +1,7 @@
 import assert, { AssertionError } from 'node:assert';
 import { randomInt } from 'node:crypto';
-import type { HardState, LogEntry, LogIndex, LogRecord } from '../../replica/core/replication/log.js';
-import type { LogStorage, StoredLog } from '../../replica/storage/log-storage.js';
+import type { HardState, LogEntry, LogIndex, LogRecord } from '../../replica/core/replication/log.ts';
+import type { LogStorage, StoredLog } from '../../replica/storage/log-storage.ts';
 
 /** A storage under test. */
 export interface StorageUnderTest {

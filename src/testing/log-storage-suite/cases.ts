@@ -1,15 +1,15 @@
 import assert from 'node:assert';
 import { isDeepStrictEqual } from 'node:util';
-import { GraftError } from '../../base/errors.js';
-import { parseNodeId } from '../../base/names.js';
-import { listOf } from '../../replica/core/membership/roster.js';
-import type { SeatList } from '../../replica/core/membership/seats.js';
-import { type LogIndex, type LogRecord, withHiddenGrant } from '../../replica/core/replication/log.js';
-import { warn } from '../../runtime/warnings.js';
-import type { SuiteRunner } from '../driver-suite/suite.js';
-import { seededRng } from '../random.js';
-import { entry, hardState, LogUser, type StorageCase, type StorageUnderTest, shown } from './bench.js';
-import { STREAM_CASES } from './stream-cases.js';
+import { GraftError } from '../../base/errors.ts';
+import { parseNodeId } from '../../base/names.ts';
+import { listOf } from '../../replica/core/membership/roster.ts';
+import type { SeatList } from '../../replica/core/membership/seats.ts';
+import { type LogIndex, type LogRecord, withHiddenGrant } from '../../replica/core/replication/log.ts';
+import { warn } from '../../runtime/warnings.ts';
+import type { SuiteRunner } from '../driver-suite/suite.ts';
+import { seededRng } from '../random.ts';
+import { entry, hardState, LogUser, type StorageCase, type StorageUnderTest, shown } from './bench.ts';
+import { STREAM_CASES } from './stream-cases.ts';
 
 const voter = parseNodeId('b');
 
@@ -335,7 +335,7 @@ export interface LogStorageSuiteOptions {
   readonly cutsPower: boolean;
 }
 
-/** Declares the tests that every `LogStorage` must pass (docs/internals/replication.md, section 4). */
+/** Declares the tests that every `LogStorage` must pass (docs/internals/storage.md#segments). */
 export function describeLogStorage({ runner, name, createStorage, cutsPower }: LogStorageSuiteOptions): void {
   runner.describe(`${name} keeps the contract of LogStorage`, () => {
     for (const { title, cutsPower: needsCuts, run } of STORAGE_CASES) {

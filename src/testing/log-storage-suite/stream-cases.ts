@@ -1,8 +1,8 @@
 import assert from 'node:assert';
-import type { SnapshotReader } from '../../replica/storage/log-storage.js';
-import { snapshotStreamsOf, withSnapshot, writeSnapshot } from '../../replica/storage/snapshot-streams.js';
-import { seededRng } from '../random.js';
-import { LogUser, type StorageCase } from './bench.js';
+import type { SnapshotReader } from '../../replica/storage/log-storage.ts';
+import { snapshotStreamsOf, withSnapshot, writeSnapshot } from '../../replica/storage/snapshot-streams.ts';
+import { seededRng } from '../random.ts';
+import { LogUser, type StorageCase } from './bench.ts';
 
 // A log without `snapshotStreams` is tested as a replica uses it: through streams that hold each snapshot in memory.
 

@@ -1,6 +1,6 @@
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import type { Rng } from '../../base/random.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
+import type { Rng } from '../../base/random.ts';
 
 /** The delays and faults of one direction between two nodes. */
 export interface LinkConditions {
@@ -41,8 +41,7 @@ export class ConditionTable {
    */
   setSpecial({ from, to }: Direction, conditions: Partial<LinkConditions>): void {
     check(conditions);
-    const ofSender = this.#special.get(from) ?? new Map<string, Partial<LinkConditions>>();
-    this.#special.set(from, ofSender.set(to, conditions));
+    this.#special.getOrInsertComputed(from, () => new Map()).set(to, conditions);
   }
 
   of({ from, to }: Direction): LinkConditions {

@@ -1,8 +1,8 @@
-import { parseClusterName } from '../../base/names.js';
-import type { Channel, ChannelContext } from '../../transport/channel-driver.js';
-import type { NodeClock } from '../clock/node-clock.js';
-import type { MemoryNetwork } from './memory-network.js';
-import { matches } from './subject-table.js';
+import { parseClusterName } from '../../base/names.ts';
+import type { Channel, ChannelContext } from '../../transport/channel-driver.ts';
+import type { NodeClock } from '../clock/node-clock.ts';
+import type { MemoryNetwork } from './memory-network.ts';
+import { matches } from './subject-table.ts';
 
 /** The cluster name under which channels appear in the counts and taps of a network. */
 const CLUSTER = parseClusterName('graft-channels');

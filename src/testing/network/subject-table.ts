@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/names.js';
+import type { NodeId } from '../../base/names.ts';
 
 /**
  * Tells whether a message to `subject` reaches a listener of `pattern`. A token `*` in the pattern matches any single
@@ -17,8 +17,8 @@ export class SubjectTable {
   readonly #patterns = new Set<string>();
 
   add(pattern: string, id: NodeId): void {
-    const ids = this.#listeners.get(pattern) ?? new Map<NodeId, number>();
-    this.#listeners.set(pattern, ids.set(id, (ids.get(id) ?? 0) + 1));
+    const ids = this.#listeners.getOrInsertComputed(pattern, () => new Map());
+    ids.set(id, (ids.get(id) ?? 0) + 1);
     if (pattern.includes('*')) this.#patterns.add(pattern);
   }
 

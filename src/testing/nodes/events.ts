@@ -1,10 +1,10 @@
-import type { Message } from '../../base/messages.js';
-import type { State } from '../../base/states.js';
-import type { DurableState } from '../../election/storage/term-log.js';
-import type { HearerOf, InvariantOf } from '../engine/monitor.js';
-import { describeCommonEvent } from '../engine/report.js';
-import type { EngineEvent } from '../engine/simulation.js';
-import type { Fault, Plan } from './plan.js';
+import type { Message } from '../../base/messages.ts';
+import type { State } from '../../base/states.ts';
+import type { DurableState } from '../../election/storage/term-log.ts';
+import type { HearerOf, InvariantOf } from '../engine/monitor.ts';
+import { describeCommonEvent } from '../engine/report.ts';
+import type { EngineEvent } from '../engine/simulation.ts';
+import type { Fault, Plan } from './plan.ts';
 
 /** One machine of a world at the current instant, as invariants see it. */
 export interface MemberView {
@@ -33,7 +33,7 @@ export interface WorldView {
   readonly inFlight: number;
   /** The number of timers and other callbacks pending on the world's clock. */
   readonly pendingTimers: number;
-  /** The number of those that belong to services. Only the author of a service can limit them. */
+  /** @internal The number of those that belong to services. Only the author of a service can limit them. */
   readonly serviceTimers: number;
 }
 

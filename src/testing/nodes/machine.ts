@@ -1,19 +1,19 @@
-import { GraftError } from '../../base/errors.js';
-import { parseNodeId } from '../../base/names.js';
-import type { Rng } from '../../base/random.js';
-import type { State } from '../../base/states.js';
-import { checkHandler, type Handler } from '../../election/node/handler.js';
-import { Node } from '../../election/node/node.js';
-import { TermFile } from '../../election/storage/file-log.js';
-import { decodeLog, encodeLog } from '../../election/storage/format.js';
-import { type DurableState, NEW_STATE, type TermLog } from '../../election/storage/term-log.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { LogFileSystem } from '../../storage/files/file-system.js';
-import type { WriteStep } from '../disk/simulated-disk.js';
-import { DiskMachine, type MachineDeps, type SimulatedProcess } from '../engine/machine.js';
-import { timingsOf } from '../engine/process-timings.js';
-import type { MemberView, WorldEvent } from './events.js';
-import type { MachinePlan, Plan } from './plan.js';
+import { GraftError } from '../../base/errors.ts';
+import { parseNodeId } from '../../base/names.ts';
+import type { Rng } from '../../base/random.ts';
+import type { State } from '../../base/states.ts';
+import { checkHandler, type Handler } from '../../election/node/handler.ts';
+import { Node } from '../../election/node/node.ts';
+import { TermFile } from '../../election/storage/file-log.ts';
+import { decodeLog, encodeLog } from '../../election/storage/format.ts';
+import { type DurableState, NEW_STATE, type TermLog } from '../../election/storage/term-log.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { LogFileSystem } from '../../storage/files/file-system.ts';
+import type { WriteStep } from '../disk/simulated-disk.ts';
+import { DiskMachine, type MachineDeps, type SimulatedProcess } from '../engine/machine.ts';
+import { timingsOf } from '../engine/process-timings.ts';
+import type { MemberView, WorldEvent } from './events.ts';
+import type { MachinePlan, Plan } from './plan.ts';
 
 /** The process that a service runs in. */
 export interface ServiceContext {

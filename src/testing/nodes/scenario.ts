@@ -1,13 +1,13 @@
-import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
-import { drainingWork } from '../engine/machine.js';
-import { describeRun, type FailureOptions } from '../engine/report.js';
-import { Playback, type RunReport, runScenario, type Scenario, type ShrunkRun, shrinkRun } from '../engine/runner.js';
-import { drawPlan } from './draw-plan.js';
-import { describeEvent, type Hearer, type Invariant, type WorldEvent, type WorldView } from './events.js';
-import { healingMs } from './invariants/liveness.js';
-import type { ServiceFactory } from './machine.js';
-import { describeFault, describePlan, type Fault, type Plan } from './plan.js';
-import { World } from './world.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.ts';
+import { drainingWork } from '../engine/machine.ts';
+import { describeRun, type FailureOptions } from '../engine/report.ts';
+import { Playback, type RunReport, runScenario, type Scenario, type ShrunkRun, shrinkRun } from '../engine/runner.ts';
+import { drawPlan } from './draw-plan.ts';
+import { describeEvent, type Hearer, type Invariant, type WorldEvent, type WorldView } from './events.ts';
+import { healingMs } from './invariants/liveness.ts';
+import type { ServiceFactory } from './machine.ts';
+import { describeFault, describePlan, type Fault, type Plan } from './plan.ts';
+import { World } from './world.ts';
 
 /** Options of {@link runWorld}. */
 export interface RunOptions {

@@ -1,13 +1,13 @@
-import type { JournalId, Session } from '../../pool/core/ids.js';
-import type { LossReason } from '../../pool/core/member-io.js';
-import type { PoolMessage } from '../../pool/core/messages.js';
-import type { VoterStatus } from '../../pool/core/status.js';
-import type { VoterDurableState } from '../../pool/core/voter/journal.js';
-import type { MembershipStatus } from '../../pool/member/status.js';
-import type { ControlMessage } from '../../pool/wire/codec.js';
-import type { HearerOf, InvariantOf } from '../engine/monitor.js';
-import type { EngineEvent } from '../engine/simulation.js';
-import type { PoolFault, PoolPlan, VoterChange } from './plan.js';
+import type { JournalId, Session } from '../../pool/core/ids.ts';
+import type { LossReason } from '../../pool/core/member-io.ts';
+import type { PoolMessage } from '../../pool/core/messages.ts';
+import type { VoterStatus } from '../../pool/core/status.ts';
+import type { VoterDurableState } from '../../pool/core/voter/journal.ts';
+import type { MembershipStatus } from '../../pool/member/status.ts';
+import type { ControlMessage } from '../../pool/wire/codec.ts';
+import type { HearerOf, InvariantOf } from '../engine/monitor.ts';
+import type { EngineEvent } from '../engine/simulation.ts';
+import type { PoolFault, PoolPlan, VoterChange } from './plan.ts';
 
 /** A machine with an instance of the application at the current instant, as invariants see it. */
 export interface PoolMemberView {
@@ -43,7 +43,7 @@ export interface PoolWorldView {
   readonly plan: PoolPlan;
   readonly members: ReadonlyMap<string, PoolMemberView>;
   readonly voters: ReadonlyMap<string, PoolVoterView>;
-  /** The oldest change of the voters that is not complete. */
+  /** @internal The oldest change of the voters that is not complete. */
   readonly pendingChange: VoterChange | undefined;
   /** All elections that a member has led so far. */
   readonly elections: ReadonlySet<string>;

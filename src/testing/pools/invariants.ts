@@ -1,15 +1,15 @@
-import type { GraftErrorCode } from '../../base/errors.js';
-import { quorumSize } from '../../base/quorum.js';
-import { MAX_FITNESS_BACKOFF_MS } from '../../pool/core/fitness.js';
-import { type ElectionName, parsePoolName, type Session } from '../../pool/core/ids.js';
-import type { Answer, Frame } from '../../pool/core/messages.js';
-import { givenElection } from '../../pool/core/shard-names.js';
-import { electionOf, parseShards } from '../../pool/core/shards.js';
-import type { VoterStatus } from '../../pool/core/status.js';
-import type { VoterDurableState } from '../../pool/core/voter/journal.js';
-import { instant } from '../engine/report.js';
-import type { PoolInvariant, PoolMemberView, PoolVoterView, PoolWorldEvent, PoolWorldView } from './events.js';
-import type { PoolPlan } from './plan.js';
+import type { GraftErrorCode } from '../../base/errors.ts';
+import { quorumSize } from '../../base/quorum.ts';
+import { MAX_FITNESS_BACKOFF_MS } from '../../pool/core/fitness.ts';
+import { type ElectionName, parsePoolName, type Session } from '../../pool/core/ids.ts';
+import type { Answer, Frame } from '../../pool/core/messages.ts';
+import { givenElection } from '../../pool/core/shard-names.ts';
+import { electionOf, parseShards } from '../../pool/core/shards.ts';
+import type { VoterStatus } from '../../pool/core/status.ts';
+import type { VoterDurableState } from '../../pool/core/voter/journal.ts';
+import { instant } from '../engine/report.ts';
+import type { PoolInvariant, PoolMemberView, PoolVoterView, PoolWorldEvent, PoolWorldView } from './events.ts';
+import type { PoolPlan } from './plan.ts';
 
 /** Creates all invariants for one world of a pool. */
 export function everyPoolInvariant(plan: PoolPlan): readonly PoolInvariant[] {

@@ -1,26 +1,26 @@
-import { parseNodeId } from '../../base/names.js';
-import type { Rng } from '../../base/random.js';
-import type { JournalId, Session } from '../../pool/core/ids.js';
-import type { VoterStatus } from '../../pool/core/status.js';
-import { VoterDurableState } from '../../pool/core/voter/journal.js';
-import { Pool } from '../../pool/member/pool.js';
-import type { MembershipStatus } from '../../pool/member/status.js';
+import { parseNodeId } from '../../base/names.ts';
+import type { Rng } from '../../base/random.ts';
+import type { JournalId, Session } from '../../pool/core/ids.ts';
+import type { VoterStatus } from '../../pool/core/status.ts';
+import { VoterDurableState } from '../../pool/core/voter/journal.ts';
+import { Pool } from '../../pool/member/pool.ts';
+import type { MembershipStatus } from '../../pool/member/status.ts';
 import {
   DirectoryJournal,
   decodeJournal,
   encodeEverything,
   type JournalLocation,
-} from '../../pool/storage/directory-journal.js';
-import { Voter } from '../../pool/voter/voter.js';
-import type { Clock } from '../../runtime/clock.js';
-import type { LogFileSystem } from '../../storage/files/file-system.js';
-import { encodeBatchFile } from '../../storage/wal/batch-file.js';
-import { SimulatedDisk } from '../disk/simulated-disk.js';
-import { DiskMachine, Machine, type MachineDeps, type SimulatedProcess } from '../engine/machine.js';
-import { derivedRng } from '../random.js';
-import type { PoolMemberView, PoolVoterView, PoolWorldEvent } from './events.js';
-import type { MemberPlan, PoolPlan, VoterPlan } from './plan.js';
-import type { SimulatedScheduleRecords } from './schedule-records.js';
+} from '../../pool/storage/directory-journal.ts';
+import { Voter } from '../../pool/voter/voter.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import type { LogFileSystem } from '../../storage/files/file-system.ts';
+import { encodeBatchFile } from '../../storage/wal/batch-file.ts';
+import { SimulatedDisk } from '../disk/simulated-disk.ts';
+import { DiskMachine, Machine, type MachineDeps, type SimulatedProcess } from '../engine/machine.ts';
+import { derivedRng } from '../random.ts';
+import type { PoolMemberView, PoolVoterView, PoolWorldEvent } from './events.ts';
+import type { MemberPlan, PoolPlan, VoterPlan } from './plan.ts';
+import type { SimulatedScheduleRecords } from './schedule-records.ts';
 
 export type PoolDeps = MachineDeps<PoolPlan, PoolWorldEvent>;
 

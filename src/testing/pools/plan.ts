@@ -1,7 +1,7 @@
 import { isDate } from 'node:util/types';
-import { GraftError } from '../../base/errors.js';
-import { describe, parseNodeId } from '../../base/names.js';
-import { checkValue, type OptionNames, type OptionRule } from '../../base/options.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, parseNodeId } from '../../base/names.ts';
+import { checkValue, type OptionNames, type OptionRule } from '../../base/options.ts';
 import {
   type CommonFault,
   type DiskPlan,
@@ -11,7 +11,7 @@ import {
   type NetworkPlan,
   parseWeather,
   type Whom,
-} from '../engine/plan.js';
+} from '../engine/plan.ts';
 
 /** Everything that a seed decides about a world of a pool before anything happens in it. It is plain data. */
 export interface PoolPlan {

@@ -1,7 +1,7 @@
-import type { Pool } from '../../pool/member/pool.js';
-import type { Clock } from '../../runtime/clock.js';
-import { timePassed } from '../../runtime/timeouts.js';
-import type { ScheduleStore } from '../../schedule/options.js';
+import type { Pool } from '../../pool/member/pool.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { timePassed } from '../../runtime/timeouts.ts';
+import type { ScheduleStore } from '../../schedule/options.ts';
 
 /** The time that a request takes to reach the records, and its response to return. */
 const ONE_WAY_MS = 1;

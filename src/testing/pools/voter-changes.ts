@@ -1,14 +1,14 @@
-import { parseNodeId } from '../../base/names.js';
-import { AMONG_VOTERS } from '../../pool/channel.js';
-import { ListChange } from '../../pool/core/reconfiguration/list-change.js';
-import { decodePoolMessage, encodePoolMessage } from '../../pool/wire/codec.js';
-import { drawIncarnation } from '../../runtime/process-identity.js';
-import type { Channel } from '../../transport/channel-driver.js';
-import type { CommonFault } from '../engine/plan.js';
-import { openMemoryChannel } from '../network/memory-channel.js';
-import { derivedRng } from '../random.js';
-import { type PoolDeps, VoterMachine } from './machines.js';
-import type { VoterChange } from './plan.js';
+import { parseNodeId } from '../../base/names.ts';
+import { AMONG_VOTERS } from '../../pool/channel.ts';
+import { ListChange } from '../../pool/core/reconfiguration/list-change.ts';
+import { decodePoolMessage, encodePoolMessage } from '../../pool/wire/codec.ts';
+import { drawIncarnation } from '../../runtime/process-identity.ts';
+import type { Channel } from '../../transport/channel-driver.ts';
+import type { CommonFault } from '../engine/plan.ts';
+import { openMemoryChannel } from '../network/memory-channel.ts';
+import { derivedRng } from '../random.ts';
+import { type PoolDeps, VoterMachine } from './machines.ts';
+import type { VoterChange } from './plan.ts';
 
 const POLLS_PER_PROMISE = 5;
 

@@ -1,15 +1,15 @@
 import { AssertionError } from 'node:assert';
-import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
-import type { PoolMessage } from '../../pool/core/messages.js';
-import type { Pool } from '../../pool/member/pool.js';
-import type { Voter } from '../../pool/voter/voter.js';
-import { type ControlMessage, decodePoolMessage } from '../../pool/wire/codec.js';
-import { DEFAULT_LIMIT_MS } from '../clock/simulated-clock.js';
-import type { EndOfFault } from '../engine/fault-injector.js';
-import type { Whom } from '../engine/plan.js';
-import { Simulation } from '../engine/simulation.js';
-import { publishedIn } from '../network/memory-channel.js';
-import type { FrameFacts } from '../network/memory-network.js';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.ts';
+import type { PoolMessage } from '../../pool/core/messages.ts';
+import type { Pool } from '../../pool/member/pool.ts';
+import type { Voter } from '../../pool/voter/voter.ts';
+import { type ControlMessage, decodePoolMessage } from '../../pool/wire/codec.ts';
+import { DEFAULT_LIMIT_MS } from '../clock/simulated-clock.ts';
+import type { EndOfFault } from '../engine/fault-injector.ts';
+import type { Whom } from '../engine/plan.ts';
+import { Simulation } from '../engine/simulation.ts';
+import { publishedIn } from '../network/memory-channel.ts';
+import type { FrameFacts } from '../network/memory-network.ts';
 import type {
   PoolHearer,
   PoolInvariant,
@@ -17,9 +17,9 @@ import type {
   PoolVoterView,
   PoolWorldEvent,
   PoolWorldView,
-} from './events.js';
-import { everyPoolInvariant, findImbalance, findProblem } from './invariants.js';
-import { MemberMachine, type PoolServiceFactory, VoterMachine } from './machines.js';
+} from './events.ts';
+import { everyPoolInvariant, findImbalance, findProblem } from './invariants.ts';
+import { MemberMachine, type PoolServiceFactory, VoterMachine } from './machines.ts';
 import {
   CALM_POOL_OPTIONS,
   type CalmPoolPlanOptions,
@@ -28,9 +28,9 @@ import {
   type PoolFault,
   type PoolPlan,
   type VoterChange,
-} from './plan.js';
-import { SimulatedScheduleRecords } from './schedule-records.js';
-import { VoterChanges } from './voter-changes.js';
+} from './plan.ts';
+import { SimulatedScheduleRecords } from './schedule-records.ts';
+import { VoterChanges } from './voter-changes.ts';
 
 /** Options of a {@link PoolWorld}. */
 export interface PoolWorldOptions extends CalmPoolPlanOptions {
@@ -108,6 +108,7 @@ export class PoolWorld extends Simulation<PoolPlan, PoolFault, PoolWorldEvent, P
     return this.#voters;
   }
 
+  /** @internal */
   get pendingChange(): VoterChange | undefined {
     return this.#changes.pending;
   }

@@ -1,16 +1,16 @@
-import { causeText, GraftError } from '../../base/errors.js';
-import { parseClusterName, parseNodeId } from '../../base/names.js';
-import type { Rng } from '../../base/random.js';
-import type { ReplicationOptions } from '../../replica/options.js';
-import type { Replica } from '../../replica/replica.js';
-import type { LogOwner, LogStorage } from '../../replica/storage/log-storage.js';
-import type { Clock } from '../../runtime/clock.js';
-import { timePassed } from '../../runtime/timeouts.js';
-import { openSimulatedLog } from '../disk/simulated-log-storage.js';
-import type { Note } from '../engine/coverage.js';
-import { DiskMachine, type MachineDeps, type Program, type SimulatedProcess } from '../engine/machine.js';
-import type { EngineEvent } from '../engine/simulation.js';
-import type { ReplicaFault, ReplicaPlan } from './plan.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { parseClusterName, parseNodeId } from '../../base/names.ts';
+import type { Rng } from '../../base/random.ts';
+import type { ReplicationOptions } from '../../replica/options.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { LogOwner, LogStorage } from '../../replica/storage/log-storage.ts';
+import type { Clock } from '../../runtime/clock.ts';
+import { timePassed } from '../../runtime/timeouts.ts';
+import { openSimulatedLog } from '../disk/simulated-log-storage.ts';
+import type { Note } from '../engine/coverage.ts';
+import { DiskMachine, type MachineDeps, type Program, type SimulatedProcess } from '../engine/machine.ts';
+import type { EngineEvent } from '../engine/simulation.ts';
+import type { ReplicaFault, ReplicaPlan } from './plan.ts';
 
 /** An event in a world of replicas. `by` is the id of a machine. */
 export type ReplicaEvent =

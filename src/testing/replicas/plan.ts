@@ -8,8 +8,8 @@ import {
   type PlanOf,
   type Whom,
   WRITE_STEPS,
-} from '../engine/plan.js';
-import { derivedRng, PlanRandom, seededRng } from '../random.js';
+} from '../engine/plan.ts';
+import { derivedRng, PlanRandom, seededRng } from '../random.ts';
 
 /** A fault or an operation in a world of replicas. */
 export type ReplicaFault =

@@ -1,21 +1,21 @@
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.js';
-import type { Rng } from '../../base/random.js';
-import { jsonCodec } from '../../replica/machine/json-codec.js';
-import { checkMachine } from '../../replica/machine/machine-checks.js';
-import { managedCodec, managedDatabaseOf } from '../../replica/machine/persistent/managed-database.js';
-import { isPersistent } from '../../replica/machine/persistent/persistent-state-machine.js';
-import type { ReplicationOptions } from '../../replica/options.js';
-import { Replica } from '../../replica/replica.js';
-import { DEFAULT_LIMIT_MS } from '../clock/simulated-clock.js';
-import type { Breach } from '../engine/monitor.js';
-import { describeRun } from '../engine/report.js';
-import { type Playback, runScenario, shrinkRun } from '../engine/runner.js';
-import { derivedRng } from '../random.js';
-import type { ReplicaProgram } from './machine.js';
-import type { ReplicaFault, ReplicaPlan } from './plan.js';
-import { CheckedDatabase, SimulatedDatabases } from './simulated-databases.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
+import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.ts';
+import type { Rng } from '../../base/random.ts';
+import { jsonCodec } from '../../replica/machine/json-codec.ts';
+import { checkMachine } from '../../replica/machine/machine-checks.ts';
+import { managedCodec, managedDatabaseOf } from '../../replica/machine/persistent/managed-database.ts';
+import { isPersistent } from '../../replica/machine/persistent/persistent-state-machine.ts';
+import type { ReplicationOptions } from '../../replica/options.ts';
+import { Replica } from '../../replica/replica.ts';
+import { DEFAULT_LIMIT_MS } from '../clock/simulated-clock.ts';
+import type { Breach } from '../engine/monitor.ts';
+import { describeRun } from '../engine/report.ts';
+import { type Playback, runScenario, shrinkRun } from '../engine/runner.ts';
+import { derivedRng } from '../random.ts';
+import type { ReplicaProgram } from './machine.ts';
+import type { ReplicaFault, ReplicaPlan } from './plan.ts';
+import { CheckedDatabase, SimulatedDatabases } from './simulated-databases.ts';
 import {
   type CheckedMachine,
   canonical,
@@ -23,8 +23,8 @@ import {
   StateMachineChecker,
   type StateMachineUnderTest,
   type TestedMachine,
-} from './state-machine-checker.js';
-import { MAX_RECOVERY_MS, RECOVERS, type ReplicaObservers, ReplicaWorld, replicaScenario } from './world.js';
+} from './state-machine-checker.ts';
+import { MAX_RECOVERY_MS, RECOVERS, type ReplicaObservers, ReplicaWorld, replicaScenario } from './world.ts';
 
 /** Options of {@link simulateStateMachine}. */
 export interface StateMachineSimulationOptions<Command, Machine extends TestedMachine<Command>>

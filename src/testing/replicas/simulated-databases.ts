@@ -1,19 +1,19 @@
 import { randomUUID } from 'node:crypto';
-import { fullCauseText } from '../../base/errors.js';
-import type { Rng } from '../../base/random.js';
+import { fullCauseText } from '../../base/errors.ts';
+import type { Rng } from '../../base/random.ts';
 import {
   type PersistentSnapshot,
   PersistentStateMachine,
-} from '../../replica/machine/persistent/persistent-state-machine.js';
-import { describeRefused, type Entry, isThenable } from '../../replica/state-machine.js';
-import { never } from '../disk/write-faults.js';
-import type { InvariantLabel } from '../engine/monitor.js';
+} from '../../replica/machine/persistent/persistent-state-machine.ts';
+import { describeRefused, type Entry, isThenable } from '../../replica/state-machine.ts';
+import { never } from '../disk/write-faults.ts';
+import type { InvariantLabel } from '../engine/monitor.ts';
 import {
   canonical,
   type StateMachineChecker,
   type TestedMachine,
   type TrackedMachine,
-} from './state-machine-checker.js';
+} from './state-machine-checker.ts';
 
 // Crashes for the user's real database. The simulator cannot reach into its files, so it journals the writes, and loses the
 // unsynced ones by building another database from a prefix of the journal.

@@ -1,13 +1,13 @@
 import { inspect } from 'node:util';
-import { fullCauseText, rawMessage } from '../../base/errors.js';
-import type { Rng } from '../../base/random.js';
-import { isDecodedList } from '../../replica/machine/persistent/managed-database.js';
+import { fullCauseText, rawMessage } from '../../base/errors.ts';
+import type { Rng } from '../../base/random.ts';
+import { isDecodedList } from '../../replica/machine/persistent/managed-database.ts';
 import {
   isPersistent,
   type PersistentStateMachine,
-} from '../../replica/machine/persistent/persistent-state-machine.js';
-import { type CommandCodec, type Entry, isThenable, type StateMachine } from '../../replica/state-machine.js';
-import type { InvariantLabel } from '../engine/monitor.js';
+} from '../../replica/machine/persistent/persistent-state-machine.ts';
+import { type CommandCodec, type Entry, isThenable, type StateMachine } from '../../replica/state-machine.ts';
+import type { InvariantLabel } from '../engine/monitor.ts';
 
 export type TestedMachine<Command> = StateMachine<Command, unknown> | PersistentStateMachine<Command, unknown>;
 
@@ -120,7 +120,7 @@ export class StateMachineChecker<Command, Machine extends TestedMachine<Command>
   read({ by, inner, index }: TrackedMachine<Machine>, query: (machine: Machine) => unknown): void {
     this.counts.reads += 1;
     const read = { by, query, result: outcomeOf(() => query(inner)) };
-    this.#reads.set(index, [...(this.#reads.get(index) ?? []), read]);
+    this.#reads.getOrInsert(index, []).push(read);
   }
 
   /** Compares a machine's state with that of the first replica that reached the same command. */

@@ -1,22 +1,22 @@
-import type { Rng } from '../../base/random.js';
-import type { ReplicationOptions } from '../../replica/options.js';
-import type { LogStorage } from '../../replica/storage/log-storage.js';
-import { timePassed } from '../../runtime/timeouts.js';
-import type { CoverageCondition } from '../engine/coverage.js';
-import type { EndOfFault } from '../engine/fault-injector.js';
-import type { InvariantLabel, InvariantOf, Observers } from '../engine/monitor.js';
-import { describeCommonEvent } from '../engine/report.js';
-import { Playback, type Scenario } from '../engine/runner.js';
-import { Simulation } from '../engine/simulation.js';
-import type { FrameFacts } from '../network/memory-network.js';
-import { type ReplicaEvent, ReplicaMachine, type ReplicaProgram, type Workload } from './machine.js';
+import type { Rng } from '../../base/random.ts';
+import type { ReplicationOptions } from '../../replica/options.ts';
+import type { LogStorage } from '../../replica/storage/log-storage.ts';
+import { timePassed } from '../../runtime/timeouts.ts';
+import type { CoverageCondition } from '../engine/coverage.ts';
+import type { EndOfFault } from '../engine/fault-injector.ts';
+import type { InvariantLabel, InvariantOf, Observers } from '../engine/monitor.ts';
+import { describeCommonEvent } from '../engine/report.ts';
+import { Playback, type Scenario } from '../engine/runner.ts';
+import { Simulation } from '../engine/simulation.ts';
+import type { FrameFacts } from '../network/memory-network.ts';
+import { type ReplicaEvent, ReplicaMachine, type ReplicaProgram, type Workload } from './machine.ts';
 import {
   describeReplicaFault,
   describeReplicaPlan,
   drawReplicaPlan,
   type ReplicaFault,
   type ReplicaPlan,
-} from './plan.js';
+} from './plan.ts';
 
 export interface ReplicaView {
   readonly nowMs: number;

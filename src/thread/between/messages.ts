@@ -1,18 +1,18 @@
-import { causeText, GraftError, type GraftErrorCode, isError } from '../../base/errors.js';
-import type { Incarnation, Term } from '../../base/messages.js';
-import type { NodeId } from '../../base/names.js';
-import type { StateChange } from '../../base/node-events.js';
-import type { ElectionOptions, Settings } from '../../election/core/options.js';
-import type { LeaderNotice } from '../../election/node/leader-watch.js';
-import type { NodeStatus } from '../../election/node/status.js';
-import type { TraceEvents } from '../../election/node/tracer.js';
-import type { WorkStatus } from '../../runtime/work/leader-tasks.js';
-import type { TriggerOutcome } from '../../schedule/core/trigger.js';
-import type { RequestOptions } from '../../schedule/schedules.js';
-import type { GrpcDriverOptions } from '../../transport/grpc/grpc-rpc-driver.js';
-import type { HttpDriverOptions, HttpListenOptions } from '../../transport/http/index.js';
-import type { NatsConnectOptions } from '../../transport/nats/connection-like.js';
-import type { NatsDriverOptions } from '../../transport/nats/nats-rpc-driver.js';
+import { causeText, GraftError, type GraftErrorCode, isError } from '../../base/errors.ts';
+import type { Incarnation, Term } from '../../base/messages.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { StateChange } from '../../base/node-events.ts';
+import type { ElectionOptions, Settings } from '../../election/core/options.ts';
+import type { LeaderNotice } from '../../election/node/leader-watch.ts';
+import type { NodeStatus } from '../../election/node/status.ts';
+import type { TraceEvents } from '../../election/node/tracer.ts';
+import type { WorkStatus } from '../../runtime/work/leader-tasks.ts';
+import type { TriggerOutcome } from '../../schedule/core/trigger.ts';
+import type { RequestOptions } from '../../schedule/schedules.ts';
+import type { GrpcDriverOptions } from '../../transport/grpc/grpc-rpc-driver.ts';
+import type { HttpDriverOptions, HttpListenOptions } from '../../transport/http/index.ts';
+import type { NatsConnectOptions } from '../../transport/nats/connection-like.ts';
+import type { NatsDriverOptions } from '../../transport/nats/nats-rpc-driver.ts';
 
 /**
  * The application's position, or undefined if it has none. `unknown` if its hook failed, in which case the node must

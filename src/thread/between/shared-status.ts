@@ -1,16 +1,16 @@
-import type { Instant } from '../../base/instants.js';
-import type { LeaseEnd } from '../../base/lease.js';
-import type { Term } from '../../base/messages.js';
-import type { State } from '../../base/states.js';
-import type { Elector } from '../../election/core/elector.js';
-import { type Clock, systemClock } from '../../runtime/clock.js';
+import type { Instant } from '../../base/instants.ts';
+import type { LeaseEnd } from '../../base/lease.ts';
+import type { Term } from '../../base/messages.ts';
+import type { State } from '../../base/states.ts';
+import type { Elector } from '../../election/core/elector.ts';
+import { type Clock, systemClock } from '../../runtime/clock.ts';
 import {
   type ClockComparison,
   compareClocks,
   type MachineClocks,
   machineClocks,
   steplessWallMs,
-} from '../../runtime/machine-clocks.js';
+} from '../../runtime/machine-clocks.ts';
 
 /** A consistent snapshot of part of the node's state. */
 export interface StatusSnapshot {

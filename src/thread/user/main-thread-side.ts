@@ -1,22 +1,22 @@
 import { channel } from 'node:diagnostics_channel';
 import { resolve } from 'node:path';
-import { GraftError } from '../../base/errors.js';
-import type { Instant } from '../../base/instants.js';
-import { leaseLeftMs } from '../../base/lease.js';
-import type { Term } from '../../base/messages.js';
-import { isNodeId, type NodeId } from '../../base/names.js';
-import type { StateChange } from '../../base/node-events.js';
-import type { State } from '../../base/states.js';
-import type { Settings } from '../../election/core/options.js';
-import { NOTHING_MEASURED } from '../../election/core/tuning/measured.js';
-import { type NodeBackend, type ServedSchedules, triggerServed } from '../../election/node/election-node.js';
-import { NodeReporter } from '../../election/node/node-reporter.js';
-import { type NodeStatus, StatusView } from '../../election/node/status.js';
-import { DeadlineTimer } from '../../runtime/deadline-timer.js';
-import { ownLocation } from '../../runtime/process-identity.js';
-import { within } from '../../runtime/timeouts.js';
-import { LeaderTasks } from '../../runtime/work/leader-tasks.js';
-import { toTriggerOutcome } from '../../schedule/remote-trigger.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Instant } from '../../base/instants.ts';
+import { leaseLeftMs } from '../../base/lease.ts';
+import type { Term } from '../../base/messages.ts';
+import { isNodeId, type NodeId } from '../../base/names.ts';
+import type { StateChange } from '../../base/node-events.ts';
+import type { State } from '../../base/states.ts';
+import type { Settings } from '../../election/core/options.ts';
+import { NOTHING_MEASURED } from '../../election/core/tuning/measured.ts';
+import { type NodeBackend, type ServedSchedules, triggerServed } from '../../election/node/election-node.ts';
+import { NodeReporter } from '../../election/node/node-reporter.ts';
+import { type NodeStatus, StatusView } from '../../election/node/status.ts';
+import { DeadlineTimer } from '../../runtime/deadline-timer.ts';
+import { ownLocation } from '../../runtime/process-identity.ts';
+import { within } from '../../runtime/timeouts.ts';
+import { LeaderTasks } from '../../runtime/work/leader-tasks.ts';
+import { toTriggerOutcome } from '../../schedule/remote-trigger.ts';
 import {
   type NodeCall,
   type Position,
@@ -26,10 +26,10 @@ import {
   unpackTrace,
   type WorkerEvent,
   type WorkerNodeFacts,
-} from '../between/messages.js';
-import { processClock, SharedStatus, type SnapshotReading } from '../between/shared-status.js';
-import type { ThreadedSettings } from './options.js';
-import { WorkerLink, type WorkerListener } from './worker-link.js';
+} from '../between/messages.ts';
+import { processClock, SharedStatus, type SnapshotReading } from '../between/shared-status.ts';
+import type { ThreadedSettings } from './options.ts';
+import { WorkerLink, type WorkerListener } from './worker-link.ts';
 
 const MAX_PULSE_INTERVAL_MS = 100;
 const PULSES_PER_TIMEOUT = 10;

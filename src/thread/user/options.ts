@@ -1,6 +1,6 @@
 import { types } from 'node:util';
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
 import {
   checkOptions,
   checkValue,
@@ -10,15 +10,15 @@ import {
   type OptionTable,
   ofType,
   orNull,
-} from '../../base/options.js';
+} from '../../base/options.ts';
 import {
   COMMON_OPTIONS,
   type CommonSettings,
   missingLog,
   type NodeOptions,
   parseCommonOptions,
-} from '../../election/node/options.js';
-import type { ModuleDescription, RpcDescription } from '../between/messages.js';
+} from '../../election/node/options.ts';
+import type { ModuleDescription, RpcDescription } from '../between/messages.ts';
 
 /** How unresponsive the user's thread may be, in milliseconds. */
 export interface ThreadOptions {

@@ -1,7 +1,7 @@
-import { notConstructible } from '../../base/options.js';
-import { type ElectionNode, NodeApi } from '../../election/node/election-node.js';
-import { MainThreadSide } from './main-thread-side.js';
-import { parseThreadedOptions, type ThreadedNodeOptions } from './options.js';
+import { notConstructible } from '../../base/options.ts';
+import { type ElectionNode, NodeApi } from '../../election/node/election-node.ts';
+import { MainThreadSide } from './main-thread-side.ts';
+import { parseThreadedOptions, type ThreadedNodeOptions } from './options.ts';
 
 /**
  * A node in its own worker thread. Its timers, connection and log are there too, so it keeps leading while this thread

@@ -1,9 +1,9 @@
 import { Worker } from 'node:worker_threads';
-import { causeText, GraftError, isError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
-import type { FromWorker, NodeCall, ToWorker, WorkerEvent, WorkerStart } from '../between/messages.js';
-import { unpackError } from '../between/messages.js';
-import type { SharedStatus } from '../between/shared-status.js';
+import { causeText, GraftError, isError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
+import type { FromWorker, NodeCall, ToWorker, WorkerEvent, WorkerStart } from '../between/messages.ts';
+import { unpackError } from '../between/messages.ts';
+import type { SharedStatus } from '../between/shared-status.ts';
 
 export interface WorkerListener {
   onWorkerEvent(event: WorkerEvent): void;
@@ -89,7 +89,7 @@ export class WorkerLink {
 
 function open(start: WorkerStart): Worker {
   try {
-    return new Worker(new URL('../worker/main.js', import.meta.url), {
+    return new Worker(new URL('../worker/main.ts', import.meta.url), {
       name: 'graft-election',
       workerData: start,
       // By default a worker inherits all flags, and would reject these. Passing on the others explicitly does not work

@@ -1,6 +1,6 @@
-import type { Clock, Timer } from '../../runtime/clock.js';
-import type { FromWorker } from '../between/messages.js';
-import type { SharedStatus } from '../between/shared-status.js';
+import type { Clock, Timer } from '../../runtime/clock.ts';
+import type { FromWorker } from '../between/messages.ts';
+import type { SharedStatus } from '../between/shared-status.ts';
 
 // The worker's view of the main thread, which may be slow or hung: nothing here waits for it without a bound.
 

@@ -1,10 +1,10 @@
-import { GraftError } from '../../base/errors.js';
-import type { ServedSchedules } from '../../election/node/election-node.js';
-import type { ScheduleStatus } from '../../schedule/core/schedule.js';
-import type { TriggerOutcome } from '../../schedule/core/trigger.js';
-import { fromTriggerOutcome, scheduledAtOf } from '../../schedule/remote-trigger.js';
-import type { RequestOptions } from '../../schedule/schedules.js';
-import type { WorkerOutbox } from './main-thread-link.js';
+import { GraftError } from '../../base/errors.ts';
+import type { ServedSchedules } from '../../election/node/election-node.ts';
+import type { ScheduleStatus } from '../../schedule/core/schedule.ts';
+import type { TriggerOutcome } from '../../schedule/core/trigger.ts';
+import { fromTriggerOutcome, scheduledAtOf } from '../../schedule/remote-trigger.ts';
+import type { RequestOptions } from '../../schedule/schedules.ts';
+import type { WorkerOutbox } from './main-thread-link.ts';
 
 const MAX_PENDING = 64;
 

@@ -1,10 +1,10 @@
 /** The entry point of a `ThreadedNode`'s worker thread. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { GraftError } from '../../base/errors.js';
-import type { WorkerStart } from '../between/messages.js';
-import { SharedStatus } from '../between/shared-status.js';
-import { WorkerOutbox } from './main-thread-link.js';
-import { WorkerSide } from './worker-side.js';
+import { GraftError } from '../../base/errors.ts';
+import type { WorkerStart } from '../between/messages.ts';
+import { SharedStatus } from '../between/shared-status.ts';
+import { WorkerOutbox } from './main-thread-link.ts';
+import { WorkerSide } from './worker-side.ts';
 
 if (parentPort === null) throw new GraftError('INTERNAL', 'this module is for ThreadedNode.start to run in a thread');
 const port = parentPort;

@@ -6,11 +6,11 @@
 // A long reply is a stream that the client pulls with `stream.read`, a few parts at a time. So a transport only has to
 // carry a request and a response, a slow client holds at most one window in memory, and a lost part can be re-read.
 import { randomUUID } from 'node:crypto';
-import { causeText, GraftError } from '../../base/errors.js';
-import { isRecord, type JsonObject, parseJsonObject } from '../../base/json.js';
-import type { AdminReply, DriverContext } from '../../election/rpc-driver.js';
-import { CONTROL_VERSION } from './protocol.js';
-import { ReplyStream, STREAM_IDLE_MS, STREAM_WINDOW_PARTS } from './reply-stream.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { isRecord, type JsonObject, parseJsonObject } from '../../base/json.ts';
+import type { AdminReply, DriverContext } from '../../election/rpc-driver.ts';
+import { CONTROL_VERSION } from './protocol.ts';
+import { ReplyStream, STREAM_IDLE_MS, STREAM_WINDOW_PARTS } from './reply-stream.ts';
 
 /** Enough to name every member. */
 export const MAX_ADMIN_REQUEST_BYTES = 8_192;

@@ -1,7 +1,7 @@
-import { checkOptions, type OptionGroup, type OptionTable, oneOf } from '../../base/options.js';
-import type { DriverContext } from '../../election/rpc-driver.js';
-import { AdminServer } from './admin.js';
-import { type QuestionKind, respond } from './protocol.js';
+import { checkOptions, type OptionGroup, type OptionTable, oneOf } from '../../base/options.ts';
+import type { DriverContext } from '../../election/rpc-driver.ts';
+import { AdminServer } from './admin.ts';
+import { type QuestionKind, respond } from './protocol.ts';
 
 /** What the user of a driver allows clients to do, besides reading the status. */
 export interface ControlPermissions {
@@ -45,7 +45,7 @@ export class ControlServer {
     this.#admin = new AdminServer(context, { allowAdmin: permissions.allowAdmin ?? false }, SHARED_WINDOW_PARTS);
   }
 
-  /** Whether administrative requests are performed: they are allowed, and the node is a replica. */
+  /** @internal Whether administrative requests are performed: they are allowed, and the node is a replica. */
   get allowsAdmin(): boolean {
     return this.#admin.statusFields.allowAdmin === true;
   }

@@ -9,10 +9,10 @@ import {
   memberOf,
   objectWith,
   optional,
-} from '../../base/json.js';
-import { isNodeId, type NodeId } from '../../base/names.js';
-import { sanitizeRemoteText } from '../../base/printable.js';
-import type { TransferProgress } from '../../base/states.js';
+} from '../../base/json.ts';
+import { isNodeId, type NodeId } from '../../base/names.ts';
+import { sanitizeRemoteText } from '../../base/printable.ts';
+import type { TransferProgress } from '../../base/states.ts';
 
 /** A host that is a member of a group, or should become one. */
 export interface DescribedMember {

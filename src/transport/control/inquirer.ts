@@ -1,5 +1,5 @@
-import type { ClusterName, NodeId } from '../../base/names.js';
-import type { QuestionBody, QuestionKind } from './protocol.js';
+import type { ClusterName, NodeId } from '../../base/names.ts';
+import type { QuestionBody, QuestionKind } from './protocol.ts';
 
 export interface Question {
   readonly cluster: ClusterName;

@@ -11,9 +11,9 @@ import {
   objectWith,
   optional,
   parseJsonObject,
-} from '../../base/json.js';
-import { type ClusterName, isNodeId, MAX_NAME_LENGTH, type NodeId } from '../../base/names.js';
-import { sanitizeRemoteText } from '../../base/printable.js';
+} from '../../base/json.ts';
+import { type ClusterName, isNodeId, MAX_NAME_LENGTH, type NodeId } from '../../base/names.ts';
+import { sanitizeRemoteText } from '../../base/printable.ts';
 import {
   GROUP_PROBLEMS,
   type GroupsStatus,
@@ -27,13 +27,13 @@ import {
   type UnhealthyGroup,
   WORK_STATES,
   type WorkState,
-} from '../../base/states.js';
-import type { Timings } from '../../base/timings.js';
-import type { Measured, MeasuredWithLosses, Spread } from '../../election/core/tuning/measured.js';
-import type { ScheduleStatus } from '../../schedule/core/schedule.js';
-import { type ListedSchedules, readListedSchedules } from '../../schedule/core/schedule-json.js';
-import type { Arrival } from './inquirer.js';
-import { CONTROL_ERRORS, CONTROL_VERSION, type ControlError } from './protocol.js';
+} from '../../base/states.ts';
+import type { Timings } from '../../base/timings.ts';
+import type { Measured, MeasuredWithLosses, Spread } from '../../election/core/tuning/measured.ts';
+import type { ScheduleStatus } from '../../schedule/core/schedule.ts';
+import { type ListedSchedules, readListedSchedules } from '../../schedule/core/schedule-json.ts';
+import type { Arrival } from './inquirer.ts';
+import { CONTROL_ERRORS, CONTROL_VERSION, type ControlError } from './protocol.ts';
 
 /** The validated status of one node. Times are in milliseconds, by the node's own clock. */
 export interface NodeReport {

@@ -1,12 +1,12 @@
 // The control protocol: the status and step-down requests that a node serves over any transport.
-import { causeText, GraftError } from '../../base/errors.js';
-import { parseJsonObject } from '../../base/json.js';
-import { type ClusterName, describe, isNodeId, type NodeId } from '../../base/names.js';
-import type { NodeControls } from '../../election/rpc-driver.js';
-import { fitSchedules, jsonBytes } from '../../schedule/core/schedule-json.js';
-import type { TriggerOutcome, TriggerRequest } from '../../schedule/core/trigger.js';
-import { statusOutcome, toTriggerOutcome } from '../../schedule/remote-trigger.js';
-import { decodeTriggerBody } from './trigger-request.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { parseJsonObject } from '../../base/json.ts';
+import { type ClusterName, describe, isNodeId, type NodeId } from '../../base/names.ts';
+import type { NodeControls } from '../../election/rpc-driver.ts';
+import { fitSchedules, jsonBytes } from '../../schedule/core/schedule-json.ts';
+import type { TriggerOutcome, TriggerRequest } from '../../schedule/core/trigger.ts';
+import { statusOutcome, toTriggerOutcome } from '../../schedule/remote-trigger.ts';
+import { decodeTriggerBody } from './trigger-request.ts';
 
 /** Fields may be added within a version, but their meaning never changes. */
 export const CONTROL_VERSION = 1;

@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
-import type { JsonObject } from '../../base/json.js';
-import { describe } from '../../base/names.js';
-import { TimeLimit } from '../../runtime/timeouts.js';
+import { GraftError } from '../../base/errors.ts';
+import type { JsonObject } from '../../base/json.ts';
+import { describe } from '../../base/names.ts';
+import { TimeLimit } from '../../runtime/timeouts.ts';
 
 /** A stream that is not read for this long has lost its client. */
 export const STREAM_IDLE_MS = 30_000;

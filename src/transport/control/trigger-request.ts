@@ -3,9 +3,9 @@
 // The request is in the field `to`, as `trigger:SCHEDULE:TERM:ID[:COMMAND]`, where nodes expect it. It is not a valid node id,
 // so it cannot be taken for a step-down.
 
-import { parseJsonObject } from '../../base/json.js';
-import type { NodeId } from '../../base/names.js';
-import { readTriggerRequest, type TriggerRequest } from '../../schedule/core/trigger.js';
+import { parseJsonObject } from '../../base/json.ts';
+import type { NodeId } from '../../base/names.ts';
+import { readTriggerRequest, type TriggerRequest } from '../../schedule/core/trigger.ts';
 
 export function encodeTriggerTarget({ schedule, term, id, command }: TriggerRequest): NodeId {
   return `trigger:${schedule}:${term}:${id}${command === undefined ? '' : `:${command}`}` as NodeId;

@@ -4,10 +4,10 @@
 import { type ClientHttp2Session, connect as connectHttp2, type IncomingHttpHeaders } from 'node:http2';
 import { connect as connectTcp, isIP, type LookupFunction, type Socket } from 'node:net';
 import { connect as connectTls, type PeerCertificate, TLSSocket } from 'node:tls';
-import { endpointOf, GRPC } from '../peers/addresses.js';
-import type { RemoteEnd } from '../peers/authentication.js';
-import { reasonOf } from '../peers/peer-health.js';
-import { type CallEnd, type GrpcMethod, SERVICE, STATUSES } from './protocol.js';
+import { endpointOf, GRPC } from '../peers/addresses.ts';
+import type { RemoteEnd } from '../peers/authentication.ts';
+import { reasonOf } from '../peers/peer-health.ts';
+import { type CallEnd, type GrpcMethod, SERVICE, STATUSES } from './protocol.ts';
 
 /** Twice what a leader has in flight to a follower, so that flow control never limits a link with a long round trip. */
 const WINDOW_BYTES = 32 * 1_048_576;

@@ -1,22 +1,22 @@
 import type { LookupFunction } from 'node:net';
-import { GraftError } from '../../base/errors.js';
-import { parseJsonObject } from '../../base/json.js';
-import { describe } from '../../base/names.js';
-import { printable } from '../../base/printable.js';
-import { onAbort } from '../../runtime/timeouts.js';
-import { readPayload } from '../../wire/protobuf.js';
-import { STREAM_WINDOW_PARTS } from '../control/reply-stream.js';
-import { GRPC, parseUrl } from '../peers/addresses.js';
-import type { CredentialOptions } from '../peers/credentials.js';
+import { GraftError } from '../../base/errors.ts';
+import { parseJsonObject } from '../../base/json.ts';
+import { describe } from '../../base/names.ts';
+import { printable } from '../../base/printable.ts';
+import { onAbort } from '../../runtime/timeouts.ts';
+import { readPayload } from '../../wire/protobuf.ts';
+import { STREAM_WINDOW_PARTS } from '../control/reply-stream.ts';
+import { GRPC, parseUrl } from '../peers/addresses.ts';
+import type { CredentialOptions } from '../peers/credentials.ts';
 import {
   type ControlConnection,
   type ControlReply,
   type ControlRequest,
   PeerInquirer,
-} from '../peers/peer-inquirer.js';
-import { type GrpcCall, GrpcConnection } from './connection.js';
-import { type RawReport, readReport, writeAdminRequest, writeStepDownRequest } from './peer.pb.js';
-import { type CallEnd, encodeWith, type GrpcStatus, NOT_MOUNTED, rejectionIn } from './protocol.js';
+} from '../peers/peer-inquirer.ts';
+import { type GrpcCall, GrpcConnection } from './connection.ts';
+import { type RawReport, readReport, writeAdminRequest, writeStepDownRequest } from './peer.pb.ts';
+import { type CallEnd, encodeWith, type GrpcStatus, NOT_MOUNTED, rejectionIn } from './protocol.ts';
 
 export interface GrpcInquirerOptions extends CredentialOptions {
   /** The addresses of the nodes by id, as for `GrpcRpcDriver`. Replicas report the addresses of further members. */

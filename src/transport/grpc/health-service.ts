@@ -1,8 +1,8 @@
-import { WireWriter } from '../../wire/protobuf.js';
-import type { GrpcNode } from './grpc-links.js';
-import type { GrpcServerLike } from './import-grpc.js';
-import { CallError, type Respond, type ServerCall, type StreamingCall, serviceDefinition } from './peer-service.js';
-import { SERVICE } from './protocol.js';
+import { WireWriter } from '../../wire/protobuf.ts';
+import type { GrpcNode } from './grpc-links.ts';
+import type { GrpcServerLike } from './import-grpc.ts';
+import { CallError, type Respond, type ServerCall, type StreamingCall, serviceDefinition } from './peer-service.ts';
+import { SERVICE } from './protocol.ts';
 
 /** The values of `grpc.health.v1.HealthCheckResponse.status`. */
 const HEALTH = { serving: 1, notServing: 2, serviceUnknown: 3 } as const;

@@ -1,5 +1,6 @@
 // The parts of @grpc/grpc-js that the driver uses, so that it compiles and loads without that package and its types.
-import { causeText, GraftError } from '../../base/errors.js';
+import { GraftError } from '../../base/errors.ts';
+import { importFailure } from '../../base/optional-packages.ts';
 
 /** A `grpc.Server`. */
 export interface GrpcServerLike {
@@ -27,8 +28,7 @@ export async function importGrpc(importModule?: (name: string) => Promise<unknow
     // Written as a literal so that bundlers can follow it.
     module = await (importModule === undefined ? import('@grpc/grpc-js' as string) : importModule('@grpc/grpc-js'));
   } catch (cause) {
-    const text = `the gRPC server does not load: npm install @grpc/grpc-js (${causeText(cause)})`;
-    throw new GraftError('DRIVER_FAILED', text, { cause });
+    throw importFailure('DRIVER_FAILED', 'the gRPC server', '@grpc/grpc-js', cause);
   }
   // Some bundlers expose a CommonJS package only as the default export.
   const grpc = [module, Object(module).default].find(isGrpc);

@@ -4,10 +4,10 @@
  * @packageDocumentation
  */
 
-export type { CredentialOptions, HttpTlsOptions } from '../peers/credentials.js';
-export type { HttpListenOptions } from '../peers/options.js';
-export type { ChannelCounts, PeerCounts } from '../peers/queues.js';
-export { GrpcInquirer, type GrpcInquirerOptions } from './grpc-inquirer.js';
-export { type GrpcDriverOptions, GrpcRpcDriver, type GrpcTransportCounts } from './grpc-rpc-driver.js';
-export type { GrpcLike, GrpcServerLike } from './import-grpc.js';
-export type { GrpcRejection } from './protocol.js';
+export type { CredentialOptions, HttpTlsOptions } from '../peers/credentials.ts';
+export type { HttpListenOptions } from '../peers/options.ts';
+export type { ChannelCounts, PeerCounts } from '../peers/queues.ts';
+export { GrpcInquirer, type GrpcInquirerOptions } from './grpc-inquirer.ts';
+export { type GrpcDriverOptions, GrpcRpcDriver, type GrpcTransportCounts } from './grpc-rpc-driver.ts';
+export type { GrpcLike, GrpcServerLike } from './import-grpc.ts';
+export type { GrpcRejection } from './protocol.ts';

@@ -1,10 +1,10 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
-import type { RejectionCounts } from '../peers/authentication.js';
-import type { HealthService } from './health-service.js';
-import type { GrpcLike } from './import-grpc.js';
-import type { PeerService } from './peer-service.js';
-import type { GrpcRejection } from './protocol.js';
+import type { RejectionCounts } from '../peers/authentication.ts';
+import type { HealthService } from './health-service.ts';
+import type { GrpcLike } from './import-grpc.ts';
+import type { PeerService } from './peer-service.ts';
+import type { GrpcRejection } from './protocol.ts';
 
 const SERVER_OPTIONS = {
   // grpc-js reads a request before its credentials can be checked. Long messages travel only in responses.

@@ -1,4 +1,4 @@
-import type { RemoteEnd } from '../peers/authentication.js';
+import type { RemoteEnd } from '../peers/authentication.ts';
 
 /** Streams of one peer and channel. There are several while a restarted peer's old connection has not ended yet. */
 const MAX_STREAMS = 4;

@@ -1,9 +1,9 @@
 import type { PeerCertificate } from 'node:tls';
-import { causeText, GraftError } from '../../base/errors.js';
-import { describe, isNodeId, type NodeId } from '../../base/names.js';
-import { readPayload, type WireReader } from '../../wire/protobuf.js';
-import { decodeAdminResponse } from '../control/admin.js';
-import { respond } from '../control/protocol.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { describe, isNodeId, type NodeId } from '../../base/names.ts';
+import { readPayload, type WireReader } from '../../wire/protobuf.ts';
+import { decodeAdminResponse } from '../control/admin.ts';
+import { respond } from '../control/protocol.ts';
 import {
   FROM_HEADER,
   forgedId,
@@ -11,12 +11,12 @@ import {
   noteSender,
   type RejectionCounts,
   type RemoteEnd,
-} from '../peers/authentication.js';
-import type { ServedNode } from '../peers/local-node.js';
-import { channelNameIn } from '../peers/open-channels.js';
-import type { GrpcLinks, GrpcNode } from './grpc-links.js';
-import type { GrpcServerLike } from './import-grpc.js';
-import * as wire from './peer.pb.js';
+} from '../peers/authentication.ts';
+import type { ServedNode } from '../peers/local-node.ts';
+import { channelNameIn } from '../peers/open-channels.ts';
+import type { GrpcLinks, GrpcNode } from './grpc-links.ts';
+import type { GrpcServerLike } from './import-grpc.ts';
+import * as wire from './peer.pb.ts';
 import {
   ELECTION_CHANNEL,
   encodeWith,
@@ -27,7 +27,7 @@ import {
   REPLICA_CHANNEL,
   SERVICE,
   STATUSES,
-} from './protocol.js';
+} from './protocol.ts';
 
 const MAX_PENDING_STEP_DOWNS = 8;
 

@@ -1,16 +1,16 @@
-import { wireNameOf } from '../peers/open-channels.js';
-import type { Peer } from '../peers/peer-table.js';
+import { wireNameOf } from '../peers/open-channels.ts';
+import type { Peer } from '../peers/peer-table.ts';
 import {
   type ChannelCounts,
   ChannelQueue,
   ElectionQueue,
   type PeerCounts,
   type QueuedMessage,
-} from '../peers/queues.js';
-import { PacketWriter } from './packet-writer.js';
-import { writePacket } from './peer.pb.js';
-import { ELECTION_CHANNEL, EMPTY_PACKET, encodeWith, payloadPacket, REPLICA_CHANNEL } from './protocol.js';
-import { type Subscriber, Subscription } from './subscription.js';
+} from '../peers/queues.ts';
+import { PacketWriter } from './packet-writer.ts';
+import { writePacket } from './peer.pb.ts';
+import { ELECTION_CHANNEL, EMPTY_PACKET, encodeWith, payloadPacket, REPLICA_CHANNEL } from './protocol.ts';
+import { type Subscriber, Subscription } from './subscription.ts';
 
 /** Encoded once for all peers. */
 export interface EncodedFrame extends QueuedMessage {

@@ -1,5 +1,5 @@
 // Generated from proto/peer.proto by `npm run generate`. Do not edit.
-import type { WireReader, WireWriter } from '../../wire/protobuf.js';
+import type { WireReader, WireWriter } from '../../wire/protobuf.ts';
 
 export interface ListenRequest { channel: string; instance: string }
 export interface RawListenRequest { channel: string; instance: string }

@@ -1,10 +1,10 @@
 // What both ends of the gRPC driver agree on: the methods of proto/peer.proto, status codes and packets.
 
-import { parseJsonObject } from '../../base/json.js';
-import { describe } from '../../base/names.js';
-import { printable } from '../../base/printable.js';
-import { WireWriter } from '../../wire/protobuf.js';
-import { writePacket } from './peer.pb.js';
+import { parseJsonObject } from '../../base/json.ts';
+import { describe } from '../../base/names.ts';
+import { printable } from '../../base/printable.ts';
+import { WireWriter } from '../../wire/protobuf.ts';
+import { writePacket } from './peer.pb.ts';
 
 export const SERVICE = 'graft.peer.Peer';
 export type GrpcMethod = 'Listen' | 'Send' | 'Status' | 'StepDown' | 'Admin';

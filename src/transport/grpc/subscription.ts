@@ -1,15 +1,15 @@
-import { BackOff } from '../../base/backoff.js';
-import type { NodeId } from '../../base/names.js';
-import { pause, TimeLimit } from '../../runtime/timeouts.js';
-import { readPayload } from '../../wire/protobuf.js';
-import { GRPC } from '../peers/addresses.js';
-import type { RemoteEnd } from '../peers/authentication.js';
-import { channelNameIn } from '../peers/open-channels.js';
-import { isRefusedConnection, PeerHealth, type PeerObserver } from '../peers/peer-health.js';
-import type { Peer } from '../peers/peer-table.js';
-import type { GrpcConnection } from './connection.js';
-import { type RawPacket, readPacket, writeListenRequest } from './peer.pb.js';
-import { ELECTION_CHANNEL, encodeWith, explainEnd, rejectionIn, SERVICE } from './protocol.js';
+import { BackOff } from '../../base/backoff.ts';
+import type { NodeId } from '../../base/names.ts';
+import { pause, TimeLimit } from '../../runtime/timeouts.ts';
+import { readPayload } from '../../wire/protobuf.ts';
+import { GRPC } from '../peers/addresses.ts';
+import type { RemoteEnd } from '../peers/authentication.ts';
+import { channelNameIn } from '../peers/open-channels.ts';
+import { isRefusedConnection, PeerHealth, type PeerObserver } from '../peers/peer-health.ts';
+import type { Peer } from '../peers/peer-table.ts';
+import type { GrpcConnection } from './connection.ts';
+import { type RawPacket, readPacket, writeListenRequest } from './peer.pb.ts';
+import { ELECTION_CHANNEL, encodeWith, explainEnd, rejectionIn, SERVICE } from './protocol.ts';
 
 /** A stream is given up after this many ticks of a second without data. Ticks do not count while this process is blocked. */
 const MAX_SILENT_TICKS = 3;

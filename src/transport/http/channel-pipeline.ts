@@ -1,6 +1,6 @@
-import { BackOff } from '../../base/backoff.js';
-import type { ChannelQueue } from '../peers/queues.js';
-import { MAX_PIPELINED, type PeerResponse } from './peer-connections.js';
+import { BackOff } from '../../base/backoff.ts';
+import type { ChannelQueue } from '../peers/queues.ts';
+import { MAX_PIPELINED, type PeerResponse } from './peer-connections.ts';
 
 /** Less than this waits for the requests in flight, and is batched with what is queued meanwhile. */
 const BULK_BYTES = 128 * 1_024;

@@ -1,10 +1,10 @@
 // A replica's messages as a request body that is written while they arise (docs/internals/transports.md). A request for each
 // message would cost several times the processor time of the commit that it serves.
-import { BackOff } from '../../base/backoff.js';
-import { TimeLimit } from '../../runtime/timeouts.js';
-import { type ChannelQueue, MAX_CHANNEL_FRAMES } from '../peers/queues.js';
-import type { PeerResponse } from './peer-connections.js';
-import { MAX_STREAM_BYTES, STREAM_OFFER } from './protocol.js';
+import { BackOff } from '../../base/backoff.ts';
+import { TimeLimit } from '../../runtime/timeouts.ts';
+import { type ChannelQueue, MAX_CHANNEL_FRAMES } from '../peers/queues.ts';
+import type { PeerResponse } from './peer-connections.ts';
+import { MAX_STREAM_BYTES, STREAM_OFFER } from './protocol.ts';
 
 /** When a stream ends. */
 interface StreamLimits {

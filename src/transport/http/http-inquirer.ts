@@ -1,16 +1,16 @@
 import type { IncomingMessage, RequestOptions } from 'node:http';
 import type { Agent as HttpsAgent } from 'node:https';
 import type { LookupFunction } from 'node:net';
-import { GraftError } from '../../base/errors.js';
-import { checkValue } from '../../base/options.js';
-import type { AskFailure } from '../control/inquirer.js';
-import { nodeHttp, nodeHttps } from '../node-http.js';
-import { HTTP } from '../peers/addresses.js';
-import type { CredentialOptions } from '../peers/credentials.js';
-import { MISSING_ALPN, withGrpcAdvice } from '../peers/peer-health.js';
-import { type ControlConnection, type ControlReply, PeerInquirer } from '../peers/peer-inquirer.js';
-import { PREFIX } from './options.js';
-import { JSON_TYPE } from './protocol.js';
+import { GraftError } from '../../base/errors.ts';
+import { checkValue } from '../../base/options.ts';
+import type { AskFailure } from '../control/inquirer.ts';
+import { nodeHttp, nodeHttps } from '../node-http.ts';
+import { HTTP } from '../peers/addresses.ts';
+import type { CredentialOptions } from '../peers/credentials.ts';
+import { MISSING_ALPN, withGrpcAdvice } from '../peers/peer-health.ts';
+import { type ControlConnection, type ControlReply, PeerInquirer } from '../peers/peer-inquirer.ts';
+import { PREFIX } from './options.ts';
+import { JSON_TYPE } from './protocol.ts';
 
 export interface HttpInquirerOptions extends CredentialOptions {
   /** The addresses of the nodes by id, as for `HttpRpcDriver`. Replicas report the addresses of further members. */

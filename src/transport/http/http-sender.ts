@@ -1,17 +1,17 @@
-import type { GraftError } from '../../base/errors.js';
-import { MAX_TIMER_MS } from '../../base/instants.js';
-import { describe, type NodeId } from '../../base/names.js';
-import type { DriverContext } from '../../election/rpc-driver.js';
-import { TimeLimit, untilAborted } from '../../runtime/timeouts.js';
-import { HandshakeBackoff } from '../peers/handshake-backoff.js';
-import { type JoinReply, JoinTargets } from '../peers/join-targets.js';
-import type { PeerObserver } from '../peers/peer-health.js';
-import type { PeerLinks, PeerTable } from '../peers/peer-table.js';
-import type { ChannelCounts, PeerCounts } from '../peers/queues.js';
-import { ChannelLink } from './channel-link.js';
-import { type HttpClientDeps, PeerConnections } from './peer-connections.js';
-import { CONNECTIONS, type EncodedMessage, PeerLink, TIMEOUTS_UNTIL_ABORT } from './peer-link.js';
-import { CHANNEL_PATH, CHANNEL_TYPE, channelFrame, REJECTION_STATUS } from './protocol.js';
+import type { GraftError } from '../../base/errors.ts';
+import { MAX_TIMER_MS } from '../../base/instants.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import type { DriverContext } from '../../election/rpc-driver.ts';
+import { TimeLimit, untilAborted } from '../../runtime/timeouts.ts';
+import { HandshakeBackoff } from '../peers/handshake-backoff.ts';
+import { type JoinReply, JoinTargets } from '../peers/join-targets.ts';
+import type { PeerObserver } from '../peers/peer-health.ts';
+import type { PeerLinks, PeerTable } from '../peers/peer-table.ts';
+import type { ChannelCounts, PeerCounts } from '../peers/queues.ts';
+import { ChannelLink } from './channel-link.ts';
+import { type HttpClientDeps, PeerConnections } from './peer-connections.ts';
+import { CONNECTIONS, type EncodedMessage, PeerLink, TIMEOUTS_UNTIL_ABORT } from './peer-link.ts';
+import { CHANNEL_PATH, CHANNEL_TYPE, channelFrame, REJECTION_STATUS } from './protocol.ts';
 
 /** How often idle connections are checked. Every server keeps an idle connection open for longer. */
 const KEEP_ALIVE_INTERVAL_MS = 1_000;

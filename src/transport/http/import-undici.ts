@@ -1,4 +1,5 @@
-import { causeText, GraftError } from '../../base/errors.js';
+import { GraftError } from '../../base/errors.ts';
+import { importFailure } from '../../base/optional-packages.ts';
 
 /** The part of undici's `Pool` that the driver uses, so that it compiles and loads without undici and its types. */
 export interface HttpPoolLike {
@@ -60,12 +61,11 @@ type ImportUndici = (name: string) => Promise<unknown>;
 export async function importUndici(importClient?: ImportUndici): Promise<UndiciLike> {
   let module: unknown;
   try {
-    // Written as a literal so that bundlers can follow it, as in the NATS driver.
+    // Written as a literal so that bundlers can follow it.
     if (importClient !== undefined) module = await importClient('undici');
     else module = await import('undici' as string);
   } catch (cause) {
-    const why = causeText(cause);
-    throw new GraftError('DRIVER_FAILED', `the HTTP client does not load: npm install undici@8 (${why})`, { cause });
+    throw importFailure('DRIVER_FAILED', 'the HTTP client', 'undici@8', cause);
   }
   if (isUndici(module)) return module;
   throw new GraftError('DRIVER_FAILED', 'the installed undici is older than 7: npm install undici@8');

@@ -4,11 +4,11 @@
  * @packageDocumentation
  */
 
-export type { CredentialOptions, HttpTlsOptions } from '../peers/credentials.js';
-export type { HttpListenOptions } from '../peers/options.js';
-export type { ChannelCounts, PeerCounts } from '../peers/queues.js';
-export { HttpInquirer, type HttpInquirerOptions } from './http-inquirer.js';
-export { HttpRpcDriver, type HttpTransportCounts } from './http-rpc-driver.js';
-export type { HttpDriverOptions } from './options.js';
-export type { Rejection } from './protocol.js';
-export type { HttpHandler } from './server.js';
+export type { CredentialOptions, HttpTlsOptions } from '../peers/credentials.ts';
+export type { HttpListenOptions } from '../peers/options.ts';
+export type { ChannelCounts, PeerCounts } from '../peers/queues.ts';
+export { HttpInquirer, type HttpInquirerOptions } from './http-inquirer.ts';
+export { HttpRpcDriver, type HttpTransportCounts } from './http-rpc-driver.ts';
+export type { HttpDriverOptions } from './options.ts';
+export type { Rejection } from './protocol.ts';
+export type { HttpHandler } from './server.ts';

@@ -1,9 +1,9 @@
-import { GraftError } from '../../base/errors.js';
-import { isRecord, type JsonObject } from '../../base/json.js';
-import type { Message, MessageKind, Term } from '../../base/messages.js';
-import { describe, type NodeId } from '../../base/names.js';
-import { MAX_PAYLOAD_BYTES } from '../../election/wire/codec.js';
-import { readId, readInteger, readPriority, readTerm, refuse } from '../../wire/fields.js';
+import { GraftError } from '../../base/errors.ts';
+import { isRecord, type JsonObject } from '../../base/json.ts';
+import type { Message, MessageKind, Term } from '../../base/messages.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import { MAX_PAYLOAD_BYTES } from '../../election/wire/codec.ts';
+import { readId, readInteger, readPriority, readTerm, refuse } from '../../wire/fields.ts';
 
 /** Enough for the longest protobuf body with its position in base64. */
 export const MAX_JSON_BYTES = 98_304;

@@ -2,12 +2,12 @@ import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'nod
 import { Server as NetServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Server as TlsServer } from 'node:tls';
-import { causeText } from '../../base/errors.js';
-import { UsageError } from '../../base/usage-error.js';
-import { systemClock } from '../../runtime/clock.js';
-import { nextTurn, pause, TimeLimit } from '../../runtime/timeouts.js';
-import { nodeHttp } from '../node-http.js';
-import { answerJson } from './server.js';
+import { causeText } from '../../base/errors.ts';
+import { UsageError } from '../../base/usage-error.ts';
+import { systemClock } from '../../runtime/clock.ts';
+import { nextTurn, pause, TimeLimit } from '../../runtime/timeouts.ts';
+import { nodeHttp } from '../node-http.ts';
+import { answerJson } from './server.ts';
 
 const SERVER_OPTIONS = { maxHeaderSize: 8_192, headersTimeout: 5_000, connectionsCheckingInterval: 1_000 };
 

@@ -1,9 +1,9 @@
-import { GraftError } from '../../base/errors.js';
-import { milliseconds, type OptionGroup, type OptionTable, oneOf, orNull } from '../../base/options.js';
-import { HTTP } from '../peers/addresses.js';
-import type { CredentialOptions } from '../peers/credentials.js';
-import { type HttpListenOptions, PEER_OPTIONS, type PeerSettings, parsePeerOptions } from '../peers/options.js';
-import { isUndici, type UndiciLike } from './import-undici.js';
+import { GraftError } from '../../base/errors.ts';
+import { milliseconds, type OptionGroup, type OptionTable, oneOf, orNull } from '../../base/options.ts';
+import { HTTP } from '../peers/addresses.ts';
+import type { CredentialOptions } from '../peers/credentials.ts';
+import { type HttpListenOptions, PEER_OPTIONS, type PeerSettings, parsePeerOptions } from '../peers/options.ts';
+import { isUndici, type UndiciLike } from './import-undici.ts';
 
 export interface HttpDriverOptions extends CredentialOptions {
   /**

@@ -1,13 +1,13 @@
 import { Socket } from 'node:net';
-import type { NodeId } from '../../base/names.js';
-import type { DriverContext } from '../../election/rpc-driver.js';
-import { TimeLimit } from '../../runtime/timeouts.js';
-import { headersTo, identityCheck } from '../peers/authentication.js';
-import { authorization, type Credentials } from '../peers/credentials.js';
-import type { Peer, PeerTable } from '../peers/peer-table.js';
-import type { HttpPoolLike, HttpRequestController, HttpRequestLike, UndiciLike } from './import-undici.js';
-import type { HttpSettings } from './options.js';
-import { MAX_HEADER_BYTES, REJECTION_STATUS, STREAM_HEADER, STREAM_OFFER, STREAM_SPAN_HEADER } from './protocol.js';
+import type { NodeId } from '../../base/names.ts';
+import type { DriverContext } from '../../election/rpc-driver.ts';
+import { TimeLimit } from '../../runtime/timeouts.ts';
+import { headersTo, identityCheck } from '../peers/authentication.ts';
+import { authorization, type Credentials } from '../peers/credentials.ts';
+import type { Peer, PeerTable } from '../peers/peer-table.ts';
+import type { HttpPoolLike, HttpRequestController, HttpRequestLike, UndiciLike } from './import-undici.ts';
+import type { HttpSettings } from './options.ts';
+import { MAX_HEADER_BYTES, REJECTION_STATUS, STREAM_HEADER, STREAM_OFFER, STREAM_SPAN_HEADER } from './protocol.ts';
 
 const MAX_RESPONSE_BYTES = 16_384;
 /** The requests in flight on one connection. Only those that ask for it are pipelined. */

@@ -1,10 +1,10 @@
-import { describe } from '../../base/names.js';
-import { TimeLimit } from '../../runtime/timeouts.js';
-import { isRefusedConnection, PeerHealth, type PeerObserver } from '../peers/peer-health.js';
-import type { Peer } from '../peers/peer-table.js';
-import { ElectionQueue, type PeerCounts, type QueuedMessage } from '../peers/queues.js';
-import type { PeerConnections, PeerRequest, PeerResponse } from './peer-connections.js';
-import { ID_PATH, pathOf, REJECTION_STATUS } from './protocol.js';
+import { describe } from '../../base/names.ts';
+import { TimeLimit } from '../../runtime/timeouts.ts';
+import { isRefusedConnection, PeerHealth, type PeerObserver } from '../peers/peer-health.ts';
+import type { Peer } from '../peers/peer-table.ts';
+import { ElectionQueue, type PeerCounts, type QueuedMessage } from '../peers/queues.ts';
+import type { PeerConnections, PeerRequest, PeerResponse } from './peer-connections.ts';
+import { ID_PATH, pathOf, REJECTION_STATUS } from './protocol.ts';
 
 /** One connection for messages, and a second for when a request on the first is overdue. */
 export const CONNECTIONS = 2;

@@ -1,7 +1,7 @@
 // What both ends of the HTTP driver agree on: routes, rejections, and the framing of replica messages.
-import type { MessageKind } from '../../base/messages.js';
-import { channelNameIn, wireNameOf } from '../peers/open-channels.js';
-import { MAX_CHANNEL_FRAMES } from '../peers/queues.js';
+import type { MessageKind } from '../../base/messages.ts';
+import { channelNameIn, wireNameOf } from '../peers/open-channels.ts';
+import { MAX_CHANNEL_FRAMES } from '../peers/queues.ts';
 
 /** Our own requests need less. Node's default of 16 KiB would let any client use twice the memory. */
 export const MAX_HEADER_BYTES = 8_192;

@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { causeText, GraftError } from '../../base/errors.js';
-import { type Message, type MessageKind, senderOf } from '../../base/messages.js';
-import { describe, isNodeId, type NodeId } from '../../base/names.js';
-import { decodeMessage, MAX_PAYLOAD_BYTES } from '../../election/wire/codec.js';
-import { MAX_ADMIN_REQUEST_BYTES, MAX_PENDING_READS } from '../control/admin.js';
-import { MAX_QUESTION_BYTES, respond } from '../control/protocol.js';
+import { causeText, GraftError } from '../../base/errors.ts';
+import { type Message, type MessageKind, senderOf } from '../../base/messages.ts';
+import { describe, isNodeId, type NodeId } from '../../base/names.ts';
+import { decodeMessage, MAX_PAYLOAD_BYTES } from '../../election/wire/codec.ts';
+import { MAX_ADMIN_REQUEST_BYTES, MAX_PENDING_READS } from '../control/admin.ts';
+import { MAX_QUESTION_BYTES, respond } from '../control/protocol.ts';
 import {
   FROM_HEADER,
   forgedId,
@@ -12,12 +12,12 @@ import {
   noteSender,
   type RejectionCounts,
   TO_HEADER,
-} from '../peers/authentication.js';
-import type { LocalNode, ServedNode } from '../peers/local-node.js';
-import { MAX_CHANNEL_BODY, MAX_CHANNEL_FRAMES } from '../peers/queues.js';
-import type { HttpSender } from './http-sender.js';
-import { decodeJson, MAX_JSON_BYTES } from './json-body.js';
-import type { HttpSettings } from './options.js';
+} from '../peers/authentication.ts';
+import type { LocalNode, ServedNode } from '../peers/local-node.ts';
+import { MAX_CHANNEL_BODY, MAX_CHANNEL_FRAMES } from '../peers/queues.ts';
+import type { HttpSender } from './http-sender.ts';
+import { decodeJson, MAX_JSON_BYTES } from './json-body.ts';
+import type { HttpSettings } from './options.ts';
 import {
   CHANNEL_TYPE,
   channelPayloads,
@@ -32,7 +32,7 @@ import {
   STREAM_HEADER,
   STREAM_OFFER,
   STREAM_SPAN_HEADER,
-} from './protocol.js';
+} from './protocol.ts';
 import {
   answerJson,
   type BodyLimits,
@@ -42,7 +42,7 @@ import {
   type HttpRejection,
   readBody,
   rejectRequest,
-} from './server.js';
+} from './server.ts';
 
 /** A node has one or two requests in flight. The limit keeps one sender from using up the capacity of the others. */
 const MAX_IN_FLIGHT_PER_SENDER = 8;

@@ -1,11 +1,11 @@
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket, type TlsOptions } from 'node:tls';
-import { TimeLimit } from '../../runtime/timeouts.js';
-import { nodeHttp, nodeHttps } from '../node-http.js';
-import type { Denial, RejectionCounts, RemoteEnd } from '../peers/authentication.js';
-import type { HttpSettings } from './options.js';
-import { JSON_TYPE, MAX_HEADER_BYTES, REJECTION_STATUS, type Rejection, type RequestRejection } from './protocol.js';
+import { TimeLimit } from '../../runtime/timeouts.ts';
+import { nodeHttp, nodeHttps } from '../node-http.ts';
+import type { Denial, RejectionCounts, RemoteEnd } from '../peers/authentication.ts';
+import type { HttpSettings } from './options.ts';
+import { JSON_TYPE, MAX_HEADER_BYTES, REJECTION_STATUS, type Rejection, type RequestRejection } from './protocol.ts';
 
 /** Counted from the start of the connection or, on an open one, from the first byte of the request. */
 const HEADERS_TIMEOUT_MS = 5_000;

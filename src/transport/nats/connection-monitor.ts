@@ -1,5 +1,5 @@
-import { GraftError, isError } from '../../base/errors.js';
-import type { NatsConnectionLike, NatsStatusLike } from './connection-like.js';
+import { GraftError, isError } from '../../base/errors.ts';
+import type { NatsConnectionLike, NatsStatusLike } from './connection-like.ts';
 
 /** A server error explains a disconnect that follows within this time: a server says why, and then hangs up. */
 const MAX_ERROR_AGE_MS = 1_000;

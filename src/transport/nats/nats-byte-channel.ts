@@ -1,9 +1,9 @@
-import { GraftError } from '../../base/errors.js';
-import type { Channel, ChannelContext } from '../channel-driver.js';
-import { type ChannelTimeouts, NatsChannel, type SubjectListener } from './nats-channel.js';
-import type { SharedHellos } from './nats-hellos.js';
-import type { NatsLink } from './nats-link.js';
-import { hellosAmong } from './subjects.js';
+import { GraftError } from '../../base/errors.ts';
+import type { Channel, ChannelContext } from '../channel-driver.ts';
+import { type ChannelTimeouts, NatsChannel, type SubjectListener } from './nats-channel.ts';
+import type { SharedHellos } from './nats-hellos.ts';
+import type { NatsLink } from './nats-link.ts';
+import { hellosAmong } from './subjects.ts';
 
 /** About 100 KB. */
 const MAX_RECENT_SUBJECTS = 1_000;

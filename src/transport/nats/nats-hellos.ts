@@ -1,5 +1,5 @@
-import type { NatsMessageLike } from './connection-like.js';
-import type { NatsChannel, SubjectListener } from './nats-channel.js';
+import type { NatsMessageLike } from './connection-like.ts';
+import type { NatsChannel, SubjectListener } from './nats-channel.ts';
 
 const IF_DENIED = 'this replica works, but cannot admit a new member or one that has lost its disk';
 

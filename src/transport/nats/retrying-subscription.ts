@@ -1,5 +1,5 @@
-import { TimeLimit } from '../../runtime/timeouts.js';
-import type { NatsConnectionLike, NatsMessageLike, NatsSubscriptionLike } from './connection-like.js';
+import { TimeLimit } from '../../runtime/timeouts.ts';
+import type { NatsConnectionLike, NatsMessageLike, NatsSubscriptionLike } from './connection-like.ts';
 
 /** The delay before a denied subscription is retried. */
 const RESUBSCRIBE_MS = 2_000;

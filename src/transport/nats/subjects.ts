@@ -1,6 +1,6 @@
-import type { Message, MessageKind } from '../../base/messages.js';
-import type { ClusterName, NodeId } from '../../base/names.js';
-import type { QuestionKind } from '../control/protocol.js';
+import type { Message, MessageKind } from '../../base/messages.ts';
+import type { ClusterName, NodeId } from '../../base/names.ts';
+import type { QuestionKind } from '../control/protocol.ts';
 
 /** The last tokens of the subjects for all nodes. `heartbeat` and `vote_request` come from nats-io/graft. */
 const BROADCAST_TOKENS = {

@@ -1,7 +1,7 @@
-import { GraftError } from '../../base/errors.js';
-import { isRecord } from '../../base/json.js';
-import { type NodeId, parseNodeId } from '../../base/names.js';
-import { invalidOption } from '../../base/options.js';
+import { GraftError } from '../../base/errors.ts';
+import { isRecord } from '../../base/json.ts';
+import { type NodeId, parseNodeId } from '../../base/names.ts';
+import { invalidOption } from '../../base/options.ts';
 
 const LOOPBACK = /^(?:localhost|127(?:\.\d{1,3}){3}|(?:::ffff:)?127(?:\.\d{1,3}){3}|\[?::1\]?)$/i;
 

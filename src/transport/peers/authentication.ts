@@ -1,9 +1,9 @@
 // Who may talk to a node: the headers by which a request names both ends, and the checks of credentials and names.
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
-import { describe, isNodeId, type NodeId } from '../../base/names.js';
-import type { DriverContext } from '../../election/rpc-driver.js';
-import { isLoopback } from './addresses.js';
+import { describe, isNodeId, type NodeId } from '../../base/names.ts';
+import type { DriverContext } from '../../election/rpc-driver.ts';
+import { isLoopback } from './addresses.ts';
 import {
   type Credentials,
   certificateNameOf,
@@ -12,9 +12,9 @@ import {
   matchesMembers,
   toPeerNamed,
   toPeerWhere,
-} from './credentials.js';
-import type { PeerSettings } from './options.js';
-import type { PeerTable } from './peer-table.js';
+} from './credentials.ts';
+import type { PeerSettings } from './options.ts';
+import type { PeerTable } from './peer-table.ts';
 
 /** The target cluster. Nodes of other clusters reject the request, since a vote would count in the wrong one. */
 export const CLUSTER_HEADER = 'graft-cluster';

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { TimeLimit } from '../../runtime/timeouts.js';
+import { TimeLimit } from '../../runtime/timeouts.ts';
 
 /** The longest delay before a handshake, in milliseconds. */
 export const MAX_BACKOFF_MS = 8_000;

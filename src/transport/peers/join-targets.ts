@@ -1,9 +1,9 @@
-import { GraftError } from '../../base/errors.js';
-import type { DriverContext } from '../../election/rpc-driver.js';
-import { resolveTarget } from './addresses.js';
-import type { PeerSettings } from './options.js';
-import { PeerHealth, type PeerObserver } from './peer-health.js';
-import { MAX_GUESTS, type PeerTable } from './peer-table.js';
+import { GraftError } from '../../base/errors.ts';
+import type { DriverContext } from '../../election/rpc-driver.ts';
+import { resolveTarget } from './addresses.ts';
+import type { PeerSettings } from './options.ts';
+import { PeerHealth, type PeerObserver } from './peer-health.ts';
+import { MAX_GUESTS, type PeerTable } from './peer-table.ts';
 
 /** A node that is not listed says hello ten times a second. */
 const UNANSWERED_UNTIL_REPORT = 30;

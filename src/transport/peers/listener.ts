@@ -1,10 +1,10 @@
 import type { Server, Socket } from 'node:net';
 import { type TlsOptions, Server as TlsServer } from 'node:tls';
-import { causeText, GraftError, isError } from '../../base/errors.js';
-import { endpointOf, type HostAndPort } from './addresses.js';
-import type { PresentedTls } from './credentials.js';
-import type { PeerSettings } from './options.js';
-import { warnAboutHandshakes } from './tls-warnings.js';
+import { causeText, GraftError, isError } from '../../base/errors.ts';
+import { endpointOf, type HostAndPort } from './addresses.ts';
+import type { PresentedTls } from './credentials.ts';
+import type { PeerSettings } from './options.ts';
+import { warnAboutHandshakes } from './tls-warnings.ts';
 
 const TLS_VERSION = { minVersion: 'TLSv1.3' } as const;
 const MUTUAL_TLS = { ...TLS_VERSION, requestCert: true, rejectUnauthorized: true, handshakeTimeout: 5_000 } as const;

@@ -8,21 +8,21 @@
 
 import type { Server } from 'node:net';
 import type { TlsOptions } from 'node:tls';
-import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId } from '../../base/names.js';
-import type { DriverContext } from '../../election/rpc-driver.js';
-import { ChildSignal } from '../../runtime/timeouts.js';
-import { AdminServer } from '../control/admin.js';
-import { statusResponse } from '../control/protocol.js';
-import type { PeerChannel, PeerReceiver } from '../peer-channel-driver.js';
-import { peersAdvice } from './addresses.js';
-import { PeerAuthentication } from './authentication.js';
-import { type CredentialOptions, Credentials, CredentialWatch } from './credentials.js';
-import { PeerListener } from './listener.js';
-import { OpenChannels } from './open-channels.js';
-import type { PeerSettings } from './options.js';
-import { PeerTable } from './peer-table.js';
-import { type ChannelCounts, MAX_CHANNEL_PAYLOAD } from './queues.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import type { DriverContext } from '../../election/rpc-driver.ts';
+import { ChildSignal } from '../../runtime/timeouts.ts';
+import { AdminServer } from '../control/admin.ts';
+import { statusResponse } from '../control/protocol.ts';
+import type { PeerChannel, PeerReceiver } from '../peer-channel-driver.ts';
+import { peersAdvice } from './addresses.ts';
+import { PeerAuthentication } from './authentication.ts';
+import { type CredentialOptions, Credentials, CredentialWatch } from './credentials.ts';
+import { PeerListener } from './listener.ts';
+import { OpenChannels } from './open-channels.ts';
+import type { PeerSettings } from './options.ts';
+import { PeerTable } from './peer-table.ts';
+import { type ChannelCounts, MAX_CHANNEL_PAYLOAD } from './queues.ts';
 
 /** The server of a replica has room for the largest cluster, and for as many nodes that are joining or leaving. */
 const MAX_REPLICA_PEERS = 64;

@@ -1,6 +1,6 @@
-import { GraftError } from '../../base/errors.js';
-import { describe } from '../../base/names.js';
-import type { PeerReceiver } from '../peer-channel-driver.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe } from '../../base/names.ts';
+import type { PeerReceiver } from '../peer-channel-driver.ts';
 
 /** Each one costs a connection and a queue for every peer. */
 export const MAX_NAMED_CHANNELS = 8;

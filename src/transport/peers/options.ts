@@ -1,6 +1,6 @@
 // The options that the HTTP and gRPC drivers have in common.
-import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId } from '../../base/names.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type NodeId } from '../../base/names.ts';
 import {
   checkOptions,
   integerIn,
@@ -9,7 +9,7 @@ import {
   type OptionTable,
   oneOf,
   orNull,
-} from '../../base/options.js';
+} from '../../base/options.ts';
 import {
   type AddressPolicy,
   checkAgainstPolicy,
@@ -18,8 +18,8 @@ import {
   parsePeerAddresses,
   peersAdvice,
   requireLoopback,
-} from './addresses.js';
-import { type CredentialOptions, checkCredentialOptions, type HttpTlsOptions, TLS_GROUP } from './credentials.js';
+} from './addresses.ts';
+import { type CredentialOptions, checkCredentialOptions, type HttpTlsOptions, TLS_GROUP } from './credentials.ts';
 
 /** The address at which the driver's own server listens. */
 export interface HttpListenOptions {

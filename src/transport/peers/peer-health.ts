@@ -1,5 +1,5 @@
-import { fullCauseText, GraftError, isError } from '../../base/errors.js';
-import type { NodeId } from '../../base/names.js';
+import { fullCauseText, GraftError, isError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/names.ts';
 
 /** An outage is reported after this long. A restart or a lost packet is over sooner. */
 const OUTAGE_MS = 3_000;

@@ -1,16 +1,16 @@
 import type { LookupFunction } from 'node:net';
 import type { SecureContext } from 'node:tls';
-import { GraftError } from '../../base/errors.js';
-import { isRecord, type JsonObject, parseJsonObject } from '../../base/json.js';
-import { isNodeId, type NodeId, parseNodeId } from '../../base/names.js';
-import { checkOptions, checkValue, type OptionTable, required } from '../../base/options.js';
-import { MAX_ADMIN_RESPONSE_BYTES } from '../control/admin.js';
-import type { AdminRequest, Arrival, AskFailure, Inquirer, Question } from '../control/inquirer.js';
-import { MAX_ANSWER_BYTES } from '../control/node-report.js';
-import { encodeQuestion, type QuestionKind } from '../control/protocol.js';
-import { NameResolver } from '../name-resolver.js';
-import { type PeerProtocol, withoutLogin } from './addresses.js';
-import { CLUSTER_HEADER, TO_HEADER } from './authentication.js';
+import { GraftError } from '../../base/errors.ts';
+import { isRecord, type JsonObject, parseJsonObject } from '../../base/json.ts';
+import { isNodeId, type NodeId, parseNodeId } from '../../base/names.ts';
+import { checkOptions, checkValue, type OptionTable, required } from '../../base/options.ts';
+import { MAX_ADMIN_RESPONSE_BYTES } from '../control/admin.ts';
+import type { AdminRequest, Arrival, AskFailure, Inquirer, Question } from '../control/inquirer.ts';
+import { MAX_ANSWER_BYTES } from '../control/node-report.ts';
+import { encodeQuestion, type QuestionKind } from '../control/protocol.ts';
+import { NameResolver } from '../name-resolver.ts';
+import { type PeerProtocol, withoutLogin } from './addresses.ts';
+import { CLUSTER_HEADER, TO_HEADER } from './authentication.ts';
 import {
   authorization,
   type CredentialOptions,
@@ -20,8 +20,8 @@ import {
   isNodeName,
   toPeerNamed,
   toPeerWhere,
-} from './credentials.js';
-import { reasonOf } from './peer-health.js';
+} from './credentials.ts';
+import { reasonOf } from './peer-health.ts';
 
 interface PeerInquirerOptions extends CredentialOptions {
   readonly peers?: Readonly<Record<string, string>> | undefined;

@@ -1,11 +1,11 @@
 // Who the peers of a node are, and where they are (rule 41, addresses are hints). A wrong address loses messages, and
 // nothing else: a request names its receiver, and any other node rejects it.
-import { GraftError } from '../../base/errors.js';
-import { describe, type NodeId } from '../../base/names.js';
-import type { DriverPeer } from '../../election/rpc-driver.js';
-import { NameResolver } from '../name-resolver.js';
-import { type AddressPolicy, parseAddress } from './addresses.js';
-import { HandshakeBackoff } from './handshake-backoff.js';
+import { GraftError } from '../../base/errors.ts';
+import { describe, type NodeId } from '../../base/names.ts';
+import type { DriverPeer } from '../../election/rpc-driver.ts';
+import { NameResolver } from '../name-resolver.ts';
+import { type AddressPolicy, parseAddress } from './addresses.ts';
+import { HandshakeBackoff } from './handshake-backoff.ts';
 
 /** The origins of an address, in the order in which they are tried. */
 const SOURCES = ['announced', 'relayed', 'listed', 'configured'] as const;

@@ -1,5 +1,5 @@
 // The bounded queues of a node's messages to one peer: one for the election, and one for each peer channel.
-import type { MessageKind } from '../../base/messages.js';
+import type { MessageKind } from '../../base/messages.ts';
 
 /** The counts of one peer, for the node's status. */
 export interface PeerCounts {

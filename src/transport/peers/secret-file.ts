@@ -1,5 +1,5 @@
 // The syntax of the peers' secret file and of a token file. No message shows a line, since any line may be a secret.
-import { type NamedText, secretMistake } from '../credential-files.js';
+import { type NamedText, secretMistake } from '../credential-files.ts';
 
 export const BAD_SECRET = 'not 16 to 1024 visible ASCII characters: try `openssl rand -base64 32`';
 

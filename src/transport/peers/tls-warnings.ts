@@ -3,9 +3,9 @@
 // fatal, and anybody who can reach the port can fail a handshake.
 import { X509Certificate } from 'node:crypto';
 import type { Server } from 'node:tls';
-import { GraftError } from '../../base/errors.js';
-import { warn } from '../../runtime/warnings.js';
-import type { NamedText } from '../credential-files.js';
+import { GraftError } from '../../base/errors.ts';
+import { warn } from '../../runtime/warnings.ts';
+import type { NamedText } from '../credential-files.ts';
 
 const REPEAT_AFTER_MS = 3_600_000;
 const KEY_USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };

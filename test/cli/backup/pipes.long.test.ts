@@ -2,14 +2,14 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { open, readdir, readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { verifySnapshot } from '../../../src/replica/index.js';
-import { compiledSourceDir } from '../../support/compiled.js';
-import { BARE_ENV, GraftProcess } from '../graft-process.js';
-import { servedMap } from './stage.js';
+import { verifySnapshot } from '../../../src/replica/index.ts';
+import { GRAFT_MAIN } from '../../support/built.ts';
+import { BARE_ENV, GraftProcess } from '../graft-process.ts';
+import { servedMap } from './stage.ts';
 
 async function shell() {
   const stage = await servedMap(12);
-  const env = { ...BARE_ENV, ...stage.env, NODE: process.execPath, MAIN: `${await compiledSourceDir()}/cli/main.js` };
+  const env = { ...BARE_ENV, ...stage.env, NODE: process.execPath, MAIN: GRAFT_MAIN };
   const run = (line: string) =>
     new Promise((resolve) => {
       const script = `set -o pipefail; snapshot() { "$NODE" "$MAIN" snapshot "$@"; }; ${line}`;

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { ReplicatedMap } from '../../../src/replica/index.js';
-import { HttpRpcDriver } from '../../../src/transport/http/index.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { graftHere } from '../graft-here.js';
+import { ReplicatedMap } from '../../../src/replica/index.ts';
+import { HttpRpcDriver } from '../../../src/transport/http/index.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
 
 export const QUICK = {
   timings: { electionTimeoutMinMs: 100, electionTimeoutMaxMs: 200, heartbeatIntervalMs: 20 },
@@ -17,7 +17,7 @@ export const QUICK = {
 
 /** A map of one voter over HTTP, in the directory `a` of a new folder. Each value has 100 kB. */
 export async function servedMap(values = 1) {
-  const folder = await realpath(await scratchDirectory());
+  const folder = await realpath(scratchDirectory());
   const path = (name: string) => join(folder, name);
   const address = `http://127.0.0.1:${await freePort()}`;
   const rpc = new HttpRpcDriver({ address, allowAdmin: true });

@@ -1,10 +1,10 @@
 // The backup of a replica is a file, and that of hosts is a directory. An operator gives one where the other belongs.
 import { readdir, readFile, truncate } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { BackupDirectory } from '../../../src/host/backup/backup-directory.js';
-import { verifySnapshot } from '../../../src/replica/index.js';
-import { SAMPLES_D0B6A89, UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
-import { graftHere } from '../graft-here.js';
+import { BackupDirectory } from '../../../src/host/backup/backup-directory.ts';
+import { verifySnapshot } from '../../../src/replica/index.ts';
+import { SAMPLES_D0B6A89, UnpackedSample } from '../../compatibility/stored-data-fixtures.ts';
+import { graftHere } from '../graft-here.ts';
 
 const BACKUP = SAMPLES_D0B6A89['cluster-backup'];
 

@@ -2,14 +2,14 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { forceNewCluster, ReplicaHost } from '../../../src/replica/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
-import { STEADY } from '../../client/inquirers.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { graftHere } from '../graft-here.js';
+import { forceNewCluster, ReplicaHost } from '../../../src/replica/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.ts';
+import { STEADY } from '../../client/inquirers.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
 
 test('verify names the groups that a backup lacks, and force-new-cluster those that it would drop', async () => {
-  const [folder, network] = [await scratchDirectory(), new MemoryNetwork()];
+  const [folder, network] = [scratchDirectory(), new MemoryNetwork()];
   const common = {
     cluster: { name: 'shop', voters: ['a', 'b'] },
     timings: STEADY,

@@ -3,16 +3,16 @@ import { join } from 'node:path';
 import * as prom from 'prom-client';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { CatalogueState } from '../../../src/host/core/catalogue-state.js';
-import { NodeMetrics } from '../../../src/metrics/index.js';
-import { ReplicaHost, ReplicatedMap } from '../../../src/replica/index.js';
-import { GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
-import { HttpRpcDriver } from '../../../src/transport/http/index.js';
-import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { STEADY } from '../../client/inquirers.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { OVER_GRPC, OVER_HTTP, PeerCluster } from '../../transport/peers/peer-cluster.js';
-import { graftHere } from '../graft-here.js';
+import { CatalogueState } from '../../../src/host/core/catalogue-state.ts';
+import { NodeMetrics } from '../../../src/metrics/index.ts';
+import { ReplicaHost, ReplicatedMap } from '../../../src/replica/index.ts';
+import { GrpcRpcDriver } from '../../../src/transport/grpc/index.ts';
+import { HttpRpcDriver } from '../../../src/transport/http/index.ts';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { STEADY } from '../../client/inquirers.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { OVER_GRPC, OVER_HTTP, PeerCluster } from '../../transport/peers/peer-cluster.ts';
+import { graftHere } from '../graft-here.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
 
@@ -37,7 +37,7 @@ async function networkOf(transport, ids) {
 }
 
 async function startHosts(transport, voters, options = {}) {
-  const [folder, { flags, driverOf }] = [await scratchDirectory(), await networkOf(transport, voters)];
+  const [folder, { flags, driverOf }] = [scratchDirectory(), await networkOf(transport, voters)];
   const common = {
     cluster: { name: 'shop', voters },
     timings: STEADY,

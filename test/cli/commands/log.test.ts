@@ -3,12 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.js';
-import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
-import { FIXTURES } from '../../compatibility/stored-data-fixtures.js';
-import { BLOCK, flip, killedLog, owner } from '../../replica/storage/killed-log.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { graftHere } from '../graft-here.js';
+import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.ts';
+import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.ts';
+import { FIXTURES } from '../../compatibility/stored-data-fixtures.ts';
+import { BLOCK, flip, killedLog, owner } from '../../replica/storage/killed-log.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
 
 test('shows whose log it is, its entries and its snapshot, and that all is whole', async () => {
   const { directory, storage } = await killedLog();
@@ -43,7 +43,7 @@ test('shows whose log it is, its entries and its snapshot, and that all is whole
 });
 
 test('shows a log that has no entries yet', async () => {
-  const directory = join(await scratchDirectory(), 'log');
+  const directory = join(scratchDirectory(), 'log');
   await (await LogUser.open(new DirectoryLogStorage({ directory, owner }))).log.close();
   const { stdout } = await graftHere(['log', directory]);
   expect(stdout).toMatch(/^entries +none$/m);
@@ -89,13 +89,13 @@ test.each<[what: string, damage: (directory: string) => Promise<void>, message: 
 );
 
 test('a directory without a log has code 7', async () => {
-  const { code, stderr } = await graftHere(['log', await scratchDirectory()]);
+  const { code, stderr } = await graftHere(['log', scratchDirectory()]);
   expect(code).toBe(7);
   expect(stderr).toMatch(/^graft: directory \S+ has no log of a replica/);
 });
 
 test('a log that is written meanwhile is never taken for a damaged one', async () => {
-  const directory = join(await scratchDirectory(), 'log');
+  const directory = join(scratchDirectory(), 'log');
   const user = await LogUser.open(new DirectoryLogStorage({ directory, owner, segmentBytes: 4 * BLOCK }));
   let isDone = false;
   const write = async (): Promise<void> => {
@@ -119,7 +119,7 @@ async function contentOf(directory: string): Promise<readonly (readonly [name: s
 }
 
 test('says that a directory is held, since its high term makes it look like the best survivor', async () => {
-  const folder = await scratchDirectory();
+  const folder = scratchDirectory();
   execFileSync('tar', ['-xzf', join(FIXTURES, 'stored-held/map.tar.gz'), '-C', folder]);
   const args = ['log', join(folder, 'c')];
   expect((await graftHere(args)).stdout).toMatch(/^counts +no: it is held.*whatever its term/m);

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { GraftError } from '../../../src/base/errors.js';
-import { removeHosts } from '../../../src/cli/commands/host-removal.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { removeHosts } from '../../../src/cli/commands/host-removal.ts';
 
 /** Removes host d, whose request has timed out. `stateAt` gives its number of copies at each poll, or how the removal has ended. */
 async function follow(stateAt, timeoutMs = undefined) {

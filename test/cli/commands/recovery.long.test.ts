@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
-import { withFixedFileName } from '../../docs/code-blocks.js';
-import { readPage } from '../../docs/pages.js';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess, graft } from '../graft-process.js';
+import { withFixedFileName } from '../../docs/code-blocks.ts';
+import { readPage } from '../../docs/pages.ts';
+import { graftHere } from '../graft-here.ts';
+import { GraftProcess, graft } from '../graft-process.ts';
 
 const IDS = ['a', 'b', 'c'];
 const EVENTUALLY = { timeout: 40_000, interval: 300 };

@@ -2,12 +2,12 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { progressNotes } from '../../../src/cli/commands/recovery.js';
-import { downloadSnapshot } from '../../../src/client/backups.js';
-import { ReplicatedMap } from '../../../src/replica/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
-import { SAMPLES, UnpackedSample } from '../../compatibility/stored-data-fixtures.js';
-import { graftHere } from '../graft-here.js';
+import { progressNotes } from '../../../src/cli/commands/recovery.ts';
+import { downloadSnapshot } from '../../../src/client/backups.ts';
+import { ReplicatedMap } from '../../../src/replica/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.ts';
+import { SAMPLES, UnpackedSample } from '../../compatibility/stored-data-fixtures.ts';
+import { graftHere } from '../graft-here.ts';
 
 const timings = { electionTimeoutMinMs: 100, electionTimeoutMaxMs: 200, heartbeatIntervalMs: 20 };
 

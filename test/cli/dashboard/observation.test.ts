@@ -1,8 +1,8 @@
 // The history that graft dashboard collects: leaders, changes, missing nodes.
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { Observation, PollTimeout } from '../../../src/cli/dashboard/observation.js';
-import { following, leading, statusOf } from './reports.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { Observation, PollTimeout } from '../../../src/cli/dashboard/observation.ts';
+import { following, leading, statusOf } from './reports.ts';
 
 const ALL = statusOf(1_000, leading('a', 1, { heir: 'b' }), following('b', 'a', 1), following('c', 'a', 1));
 
@@ -152,25 +152,54 @@ test('in interop mode there is no lease, and none is shown', () => {
 });
 
 describe('the limit of a round is', () => {
-  test('the full one at first, and then as long as the answering nodes need; less if one is silent anyway', () => {
-    const limit = new PollTimeout(1_000);
-    expect(limit.ms).toBe(1_000);
-    limit.learn(ALL);
-    expect(limit.ms).toBe(300);
-    limit.learn(statusOf(1, leading('a', 1), following('b', 'a', 1, { roundTripMs: 10 })));
-    expect(limit.ms).toBe(200);
-    limit.learn(statusOf(1, leading('a', 1), following('b', 'a', 1, { roundTripMs: 200 })));
-    expect(limit.ms).toBe(800);
+  /** Returns the limits of the requests of one poll, in which `b` and `c` need these times to respond. */
+  async function limitsOf(timeout: PollTimeout, b: number, c: number): Promise<number[]> {
+    const limits: number[] = [];
+    const followers = Object.entries({ b, c }).map(([id, roundTripMs]) => following(id, 'a', 1, { roundTripMs }));
+    await timeout.poll(async (limitMs) => {
+      limits.push(limitMs);
+      return statusOf(1, leading('a', 1), ...followers.filter(({ roundTripMs }) => roundTripMs < limitMs));
+    });
+    return limits;
+  }
+  const DEAD = Number.POSITIVE_INFINITY;
+
+  test('the full one at first, and then as long as the answering nodes need; less if one is silent anyway', async () => {
+    const timeout = new PollTimeout(1_000, { isPatient: false });
+    expect(await limitsOf(timeout, 2, 2)).toEqual([1_000]);
+    expect(await limitsOf(timeout, 10, DEAD)).toEqual([300]);
+    expect(await limitsOf(timeout, 150, DEAD)).toEqual([200]);
+    expect(await limitsOf(timeout, 150, DEAD)).toEqual([600]);
   });
 
-  test('the full one again if nobody answers, and every fortieth time', () => {
-    const limit = new PollTimeout(1_000);
-    limit.learn(statusOf(1));
-    expect(limit.ms).toBe(1_000);
-    for (let round = 1; round < 40; round++) limit.learn(ALL);
-    expect(limit.ms).toBe(1_000);
-    limit.learn(ALL);
-    expect(limit.ms).toBe(300);
+  test('the full one again if nobody answers', async () => {
+    const timeout = new PollTimeout(1_000, { isPatient: false });
+    await timeout.poll(async () => statusOf(1));
+    expect(await limitsOf(timeout, 2, 2)).toEqual([1_000]);
+  });
+
+  test('with --timeout, the full one only for a node that answered the previous poll', async () => {
+    const timeout = new PollTimeout(5_000, { isPatient: true });
+    await limitsOf(timeout, 2, 2);
+    expect(await limitsOf(timeout, 2, DEAD)).toEqual([300, 5_000]);
+    expect(await limitsOf(timeout, 2, DEAD)).toEqual([200]);
+    expect(await limitsOf(timeout, 400, DEAD)).toEqual([200, 5_000]);
+    expect(await limitsOf(timeout, 400, DEAD)).toEqual([1_600]);
+  });
+
+  test('long enough for a silent node that has come back slow, after forty polls', async () => {
+    const timeout = new PollTimeout(5_000, { isPatient: true });
+    await limitsOf(timeout, 2, DEAD);
+    for (let round = 1; round < 40; round++) await limitsOf(timeout, 2, 400);
+    expect(await limitsOf(timeout, 2, 400)).toEqual([1_600]);
+  });
+
+  test('never the full one because of a dead node', async () => {
+    const timeout = new PollTimeout(5_000, { isPatient: true });
+    await limitsOf(timeout, 2, DEAD);
+    const short = statusOf(1, leading('a', 1), following('b', 'a', 1));
+    const ask = (limitMs: number) => (limitMs < 5_000 ? Promise.resolve(short) : new Promise(() => undefined));
+    for (let round = 0; round < 80; round++) expect(await timeout.poll(ask)).toBe(short);
   });
 });
 

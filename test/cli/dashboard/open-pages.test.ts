@@ -1,7 +1,7 @@
 // Long polling for snapshots, over real connections.
 import { expect, onTestFinished, test } from 'vitest';
-import { DashboardServer } from '../../../src/cli/dashboard/dashboard-server.js';
-import { Observation } from '../../../src/cli/dashboard/observation.js';
+import { DashboardServer } from '../../../src/cli/dashboard/dashboard-server.ts';
+import { Observation } from '../../../src/cli/dashboard/observation.ts';
 
 async function start() {
   const listen = { host: '127.0.0.1', port: 0 };

@@ -1,12 +1,12 @@
 // The parts of the dashboard's page that turn a snapshot into text and numbers, before anything is drawn.
 import { describe, expect, test } from 'vitest';
-import { Observation } from '../../../src/cli/dashboard/observation.js';
-import { leadingNode, linkText, listed, membersOf, roleText } from '../../../src/cli/dashboard/page/members.js';
-import { between, frameOf, isNamedAbove, nodeRadius, placesOnRing } from '../../../src/cli/dashboard/page/ring.js';
-import { sinceNobodyLeads } from '../../../src/cli/dashboard/page/summary.js';
-import { lanesOf, spansWithin } from '../../../src/cli/dashboard/page/timeline.js';
-import type { LeaderPeriod } from '../../../src/cli/dashboard/page-protocol.js';
-import { following, leading, type Report, statusOf } from './reports.js';
+import { Observation } from '../../../src/cli/dashboard/observation.ts';
+import { leadingNode, linkText, listed, membersOf, roleText } from '../../../src/cli/dashboard/page/members.ts';
+import { between, frameOf, isNamedAbove, nodeRadius, placesOnRing } from '../../../src/cli/dashboard/page/ring.ts';
+import { sinceNobodyLeads } from '../../../src/cli/dashboard/page/summary.ts';
+import { lanesOf, spansWithin } from '../../../src/cli/dashboard/page/timeline.ts';
+import type { LeaderPeriod } from '../../../src/cli/dashboard/page-protocol.ts';
+import { following, leading, type Report, statusOf } from './reports.ts';
 
 function snapshotOf(...reports: readonly Report[]) {
   const observation = new Observation(0);
@@ -183,4 +183,13 @@ describe('the timeline', () => {
   test('has a lane for each leader, by name, and one for times without a leader', () => {
     expect(lanesOf(spansWithin(PERIODS, 1_000, 800))).toEqual(['a', 'b', 'nobody leads']);
   });
+});
+
+test('the time without a leader includes an outage of the connection, as an upper bound', () => {
+  const observation = new Observation(0);
+  observation.take(statusOf(0, leading('a', 1)));
+  observation.take(statusOf(1_000, { id: 'a' }));
+  observation.recordOutage('the server is away', 5_000);
+  observation.take(statusOf(9_000, { id: 'a' }));
+  expect(sinceNobodyLeads(observation.snapshot(9_000, 5))).toEqual(['nobody leads for up to 8s']);
 });

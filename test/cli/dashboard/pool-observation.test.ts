@@ -1,9 +1,9 @@
 // What the page of a pool is told, from one look to the next.
 import { expect, test } from 'vitest';
-import { shardsPerSquare, squaresPath } from '../../../src/cli/dashboard/page/pool/cards.js';
-import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js';
-import { overviewOf } from '../../../src/pool/client/pool-overview.js';
-import { seenSpread, voterReport } from '../pool-reports.js';
+import { shardsPerSquare, squaresPath } from '../../../src/cli/dashboard/page/pool/cards.ts';
+import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.ts';
+import { overviewOf } from '../../../src/pool/client/pool-overview.ts';
+import { seenSpread, voterReport } from '../pool-reports.ts';
 
 const look = (led: readonly number[], voters = ['v1', 'v2', 'v3']) =>
   overviewOf(

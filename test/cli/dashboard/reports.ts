@@ -1,6 +1,6 @@
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { type ClusterStatus, Round } from '../../../src/client/cluster-status.js';
-import type { NodeReport } from '../../../src/transport/control/node-report.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import { type ClusterStatus, Round } from '../../../src/client/cluster-status.ts';
+import type { NodeReport } from '../../../src/transport/control/node-report.ts';
 
 const VOTERS = ['a', 'b', 'c'].map((id) => parseNodeId(id, 'id'));
 

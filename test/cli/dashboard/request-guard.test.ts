@@ -2,8 +2,8 @@
 import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { describe, expect, test } from 'vitest';
-import { TOKEN_HEADER } from '../../../src/cli/dashboard/page-protocol.js';
-import { RequestGuard } from '../../../src/cli/dashboard/request-guard.js';
+import { TOKEN_HEADER } from '../../../src/cli/dashboard/page-protocol.ts';
+import { RequestGuard } from '../../../src/cli/dashboard/request-guard.ts';
 
 const HOST = '127.0.0.1:7480';
 const ORIGIN = `http://${HOST}`;

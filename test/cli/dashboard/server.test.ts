@@ -3,15 +3,15 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { afterEach, describe, expect, test } from 'vitest';
-import { DashboardServer } from '../../../src/cli/dashboard/dashboard-server.js';
-import { Observation } from '../../../src/cli/dashboard/observation.js';
-import { TOKEN_HEADER } from '../../../src/cli/dashboard/page-protocol.js';
-import { parseAllowedNames } from '../../../src/cli/dashboard/request-guard.js';
-import { UsageError } from '../../../src/cli/exit.js';
-import { parseListenAddress } from '../../../src/cli/flags/flags.js';
-import { ClusterClient } from '../../../src/client/index.js';
-import type { Inquirer, Question } from '../../../src/transport/control/inquirer.js';
-import { following, leading, type Report, statusOf } from './reports.js';
+import { DashboardServer } from '../../../src/cli/dashboard/dashboard-server.ts';
+import { Observation } from '../../../src/cli/dashboard/observation.ts';
+import { TOKEN_HEADER } from '../../../src/cli/dashboard/page-protocol.ts';
+import { parseAllowedNames } from '../../../src/cli/dashboard/request-guard.ts';
+import { UsageError } from '../../../src/cli/exit.ts';
+import { parseListenAddress } from '../../../src/cli/flags/flags.ts';
+import { ClusterClient } from '../../../src/client/index.ts';
+import type { Inquirer, Question } from '../../../src/transport/control/inquirer.ts';
+import { following, leading, type Report, statusOf } from './reports.ts';
 
 const ASSETS = new Map([['/', { type: 'text/html; charset=utf-8', body: Buffer.from('<!doctype html>') }]]);
 

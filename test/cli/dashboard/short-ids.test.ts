@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { shortIds } from '../../../src/cli/dashboard/page/members.js';
+import { shortIds } from '../../../src/cli/dashboard/page/members.ts';
 
 test.each([
   [

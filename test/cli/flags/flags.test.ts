@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type Flags, parseFlags } from '../../../src/cli/flags/flags.js';
+import { type Flags, parseFlags } from '../../../src/cli/flags/flags.ts';
 
 const FLAGS: Flags = {
   server: { short: 's', value: 'URL', env: 'NATS_URL', help: 'where' },

@@ -1,19 +1,17 @@
 // The options for HTTP: the nodes to ask, and the credentials to show.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { HTTP_FLAGS, readHttpFlags } from '../../../src/cli/flags/cluster-flags.js';
-import { parseFlags } from '../../../src/cli/flags/flags.js';
-import { TLS_FLAGS } from '../../../src/cli/flags/nats-flags.js';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { HTTP_FLAGS, readHttpFlags } from '../../../src/cli/flags/cluster-flags.ts';
+import { parseFlags } from '../../../src/cli/flags/flags.ts';
+import { TLS_FLAGS } from '../../../src/cli/flags/nats-flags.ts';
+import { fileDirectory } from '../../support/temporary-files.ts';
 
-let folder: string;
+const folder = fileDirectory();
 const file = (name: string) => join(folder, name);
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'graft-http-'));
   for (const name of ['cert', 'key', 'ca', 'secret']) await writeFile(file(name), `${name}\n`);
 });
-afterAll(() => rm(folder, { recursive: true }));
 
 const parse = (args: readonly string[], env: NodeJS.ProcessEnv = {}) =>
   readHttpFlags(parseFlags({ ...HTTP_FLAGS, ...TLS_FLAGS }, args, env));

@@ -1,10 +1,10 @@
 // Contexts as the nats CLI writes them, and as people edit them.
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
-import { parseFlags } from '../../../src/cli/flags/flags.js';
-import { NATS_FLAGS, natsSource } from '../../../src/cli/flags/nats-flags.js';
-import { SAVED_FORMS, temporaryFiles } from '../../support/temporary-files.js';
-import { recordWarnings } from '../../support/warnings.js';
+import { parseFlags } from '../../../src/cli/flags/flags.ts';
+import { NATS_FLAGS, natsSource } from '../../../src/cli/flags/nats-flags.ts';
+import { SAVED_FORMS, temporaryFiles, UTF16_FORMS } from '../../support/temporary-files.ts';
+import { recordWarnings } from '../../support/warnings.ts';
 
 async function optionsOf(args: readonly string[], env: NodeJS.ProcessEnv) {
   return await (await natsSource(parseFlags(NATS_FLAGS, args, env), env, 'graft'))();
@@ -29,6 +29,13 @@ test.each(Object.entries(SAVED_FORMS))(
     expect(await optionsOf([], env)).toEqual({ servers: 'n1', token: 'tö ken', name: 'graft' });
   },
 );
+
+test('a context or its token file in UTF-16 is refused', async () => {
+  const write = await temporaryFiles();
+  const file = await write('saved.json', UTF16_FORMS['UTF-16']('{}'));
+  await expect(optionsOf(['--context', file], {})).rejects.toThrow('save it as UTF-8');
+  await expect(withContext({ token: `file://${file}` })).rejects.toThrow('save it as UTF-8');
+});
 
 test.each([
   [{ creds: dataUri('text') }, { credentialsFile: dataUri('text') }],

@@ -1,16 +1,15 @@
 // The options for NATS, like those of the nats command line: options, variables, contexts.
 
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { parseFlags } from '../../../src/cli/flags/flags.js';
-import { jetstreamApiPrefix, NATS_FLAGS, natsSource, TLS_FLAGS } from '../../../src/cli/flags/nats-flags.js';
-import { recordWarnings } from '../../support/warnings.js';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { parseFlags } from '../../../src/cli/flags/flags.ts';
+import { jetstreamApiPrefix, NATS_FLAGS, natsSource, TLS_FLAGS } from '../../../src/cli/flags/nats-flags.ts';
+import { fileDirectory } from '../../support/temporary-files.ts';
+import { recordWarnings } from '../../support/warnings.ts';
 
-let home: string;
+const home = fileDirectory();
 beforeAll(async () => {
-  home = await mkdtemp(join(tmpdir(), 'graft-home-'));
   const folder = join(home, '.config/nats/context');
   await mkdir(folder, { recursive: true });
   const contexts = {
@@ -32,7 +31,6 @@ beforeAll(async () => {
   await writeFile(join(folder, 'broken.json'), '{');
   for (const name of ['c', 'k', 'ca.pem', 'node.creds', 'node.nkey']) await writeFile(join(home, name), '');
 });
-afterAll(() => rm(home, { recursive: true }));
 
 const sourceOf = (args: readonly string[], env: NodeJS.ProcessEnv = {}) => {
   const all = { HOME: home, CERTS: home, ...env };

@@ -1,10 +1,10 @@
 // The scheme of the addresses chooses between HTTP and gRPC.
 import { expect, test } from 'vitest';
-import { HTTP_FLAGS, readHttpFlags } from '../../../src/cli/flags/cluster-flags.js';
-import { parseFlags } from '../../../src/cli/flags/flags.js';
-import { chooseProtocol, parseListenFlag } from '../../../src/cli/flags/peer-protocol.js';
-import { GRPC, HTTP } from '../../../src/transport/peers/addresses.js';
-import { graftHere } from '../graft-here.js';
+import { HTTP_FLAGS, readHttpFlags } from '../../../src/cli/flags/cluster-flags.ts';
+import { parseFlags } from '../../../src/cli/flags/flags.ts';
+import { chooseProtocol, parseListenFlag } from '../../../src/cli/flags/peer-protocol.ts';
+import { GRPC, HTTP } from '../../../src/transport/peers/addresses.ts';
+import { graftHere } from '../graft-here.ts';
 
 const URL_FLAG = { value: 'URL', help: '' };
 const FLAGS = { ...HTTP_FLAGS, address: URL_FLAG, endpoints: URL_FLAG, join: URL_FLAG, listen: URL_FLAG };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { graftHere } from '../graft-here.js';
+import { graftHere } from '../graft-here.ts';
 
 const SECRET = 'Zq8sVb2LmXw4Tn6RkYp0';
 

@@ -2,14 +2,14 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { allFlags } from '../../../src/cli/command.js';
-import { HTTP_FLAGS, readHttpFlags } from '../../../src/cli/flags/cluster-flags.js';
-import { parseFlags } from '../../../src/cli/flags/flags.js';
-import { INITIAL_STATE_FLAG, readInitialStateFlag } from '../../../src/cli/flags/initial-state-flag.js';
-import { COMMANDS, KV_COMMANDS, POOL_COMMANDS, SNAPSHOT_COMMANDS } from '../../../src/cli/program.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { graftHere } from '../graft-here.js';
-import { VALID_LINES } from './wrong-values.js';
+import { allFlags } from '../../../src/cli/command.ts';
+import { HTTP_FLAGS, readHttpFlags } from '../../../src/cli/flags/cluster-flags.ts';
+import { parseFlags } from '../../../src/cli/flags/flags.ts';
+import { INITIAL_STATE_FLAG, readInitialStateFlag } from '../../../src/cli/flags/initial-state-flag.ts';
+import { COMMANDS, KV_COMMANDS, POOL_COMMANDS, SNAPSHOT_COMMANDS } from '../../../src/cli/program.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
+import { VALID_LINES } from './wrong-values.ts';
 
 const OF_CLUSTERS = ['status', 'watch', 'dashboard', 'step-down', 'tune'];
 const OF_POOLS = ['status', 'watch', 'dashboard', 'step-down'].map((name) => `${name} --pool p`);
@@ -103,7 +103,7 @@ test.each([
   ['kv', '', { GRAFT_INITIAL_CLUSTER_STATE: '' }, '$GRAFT_INITIAL_CLUSTER_STATE is empty'],
   ['voters', '', { GRAFT_INITIAL_CLUSTER_STATE: '' }, '$GRAFT_INITIAL_CLUSTER_STATE is empty'],
 ])('graft %s %s with %j is refused, and writes nothing', async (command, extra, env, message) => {
-  const folder = await scratchDirectory();
+  const folder = scratchDirectory();
   const line = `${command.replace(' --pool', '')} ${VALID_LINES[command]} ${extra}`.trim().split(' ');
   const program = command.startsWith('run') ? ['--', process.execPath, '--version'] : [];
   const args = [...line.map((word) => word.replace('$NEW', join(folder, 'new'))), ...program];

@@ -1,4 +1,4 @@
-// The inputs of wrong-values.test.ts. Words such as $URL stand for the servers and files of the test.
+// The inputs of wrong-values.live.full.test.ts. Words such as $URL stand for the servers and files of the test.
 
 /** For each command, a line that is valid until a wrong value is added. `--server` comes from the environment. */
 export const VALID_LINES: Readonly<Record<string, string>> = {

@@ -1,9 +1,9 @@
 // expected.md, row by row: the alerts that fire on the library's own metrics, and no others.
 import { expect, test } from 'vitest';
-import { ALERT_FILES, readAlerts } from '../../deploy/prometheus/files.js';
-import { isInstalled } from '../../deploy/prometheus/prometheus-server.js';
-import { testRules } from '../../deploy/prometheus/rule-tests.js';
-import { ROWS, STATES } from './table.js';
+import { ALERT_FILES, readAlerts } from '../../deploy/prometheus/files.ts';
+import { isInstalled } from '../../deploy/prometheus/prometheus-server.ts';
+import { testRules } from '../../deploy/prometheus/rule-tests.ts';
+import { ROWS, STATES } from './table.ts';
 
 const hasPromtool = await isInstalled('promtool');
 const isForPools = (file: string): boolean => file.endsWith('pool-alerts.yml');

@@ -1,7 +1,7 @@
 // Statuses of whole deployments, for the tests of the verdict and of how it is shown.
-import { Round } from '../../../src/client/cluster-status.js';
-import { overviewOfMembers } from '../../../src/pool/client/pool-overview.js';
-import { following, leading, statusOf } from '../dashboard/reports.js';
+import { Round } from '../../../src/client/cluster-status.ts';
+import { overviewOfMembers } from '../../../src/pool/client/pool-overview.ts';
+import { following, leading, statusOf } from '../dashboard/reports.ts';
 
 /**
  * Replicas that the first of `ids` leads, unless it is down.

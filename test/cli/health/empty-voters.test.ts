@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { overviewOf } from '../../../src/pool/client/pool-overview.js';
-import { poolVerdict } from '../../../src/pool/client/pool-verdict.js';
+import { overviewOf } from '../../../src/pool/client/pool-overview.ts';
+import { poolVerdict } from '../../../src/pool/client/pool-verdict.ts';
 
 test.each([
   [{ awaitsCluster: true }, 'found no working cluster'],

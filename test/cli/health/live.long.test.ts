@@ -1,16 +1,15 @@
 // States of expected.md with real processes, a real nats-server and a real browser.
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, request } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess } from '../graft-process.js';
-import { TestBrowser, type Visit } from '../live/browser.js';
+import { JetstreamCluster } from '../../support/jetstream-cluster.ts';
+import { fileDirectory } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
+import { GraftProcess } from '../graft-process.ts';
+import { TestBrowser, type Visit } from '../live/browser.ts';
 
 vi.setConfig({ testTimeout: 300_000 });
 
@@ -18,16 +17,14 @@ const LIMIT = { timeout: 90_000, interval: 300 };
 const IDS = ['a', 'b', 'c'];
 const PROGRAM = ['--', 'sleep', '600'];
 let browser: TestBrowser;
-let folder: string;
+const folder = fileDirectory();
 
 // Installs a browser first if there is none.
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'graft-health-'));
   browser = await TestBrowser.start();
 }, 600_000);
 afterAll(async () => {
   await browser?.[Symbol.asyncDispose]();
-  await rm(folder, { recursive: true, force: true });
 });
 
 async function start(...args: readonly string[]): Promise<GraftProcess> {

@@ -1,17 +1,17 @@
 // The states of expected.md for nodes and replicas. Reports and metrics are both made from the same `status()` values.
 import * as prom from 'prom-client';
-import { GraftError } from '../../../src/base/errors.js';
-import { parseTimings } from '../../../src/base/timings.js';
-import { Observation } from '../../../src/cli/dashboard/observation.js';
-import { exitCodeOf } from '../../../src/cli/exit.js';
-import { SHOWN_AS } from '../../../src/cli/text/verdict-text.js';
-import { Round } from '../../../src/client/cluster-status.js';
-import { clusterVerdict } from '../../../src/client/cluster-verdict.js';
-import { STALL_MS, StallWatch } from '../../../src/client/problems.js';
-import { NOTHING_MEASURED } from '../../../src/election/core/tuning/measured.js';
-import { NodeMetrics } from '../../../src/metrics/index.js';
-import { readArrival } from '../../../src/transport/control/node-report.js';
-import type { HealthState } from './table.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { parseTimings } from '../../../src/base/timings.ts';
+import { Observation } from '../../../src/cli/dashboard/observation.ts';
+import { exitCodeOf } from '../../../src/cli/exit.ts';
+import { SHOWN_AS } from '../../../src/cli/text/verdict-text.ts';
+import { Round } from '../../../src/client/cluster-status.ts';
+import { clusterVerdict } from '../../../src/client/cluster-verdict.ts';
+import { STALL_MS, StallWatch } from '../../../src/client/problems.ts';
+import { NOTHING_MEASURED } from '../../../src/election/core/tuning/measured.ts';
+import { NodeMetrics } from '../../../src/metrics/index.ts';
+import { readArrival } from '../../../src/transport/control/node-report.ts';
+import type { HealthState } from './table.ts';
 
 const TIMINGS = parseTimings('default');
 const node = (id: string, more = {}) => ({

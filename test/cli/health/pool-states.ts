@@ -1,16 +1,16 @@
 // The states of expected.md for pools. Reports and metrics are both made from the same `status()` values.
 import * as prom from 'prom-client';
-import { GraftError } from '../../../src/base/errors.js';
-import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js';
-import { exitCodeOf } from '../../../src/cli/exit.js';
-import { SHOWN_AS } from '../../../src/cli/text/verdict-text.js';
-import { PoolMetrics } from '../../../src/metrics/index.js';
-import { JETSTREAM_WORDS } from '../../../src/pool/buckets/jetstream/jetstream-words.js';
-import { readBucketServers } from '../../../src/pool/buckets/jetstream/stream-settings.js';
-import { overviewOf, overviewOfMembers } from '../../../src/pool/client/pool-overview.js';
-import { poolVerdict } from '../../../src/pool/client/pool-verdict.js';
-import { ReportBuilder } from '../../../src/pool/voter/reports.js';
-import type { HealthState } from './table.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.ts';
+import { exitCodeOf } from '../../../src/cli/exit.ts';
+import { SHOWN_AS } from '../../../src/cli/text/verdict-text.ts';
+import { PoolMetrics } from '../../../src/metrics/index.ts';
+import { JETSTREAM_WORDS } from '../../../src/pool/buckets/jetstream/jetstream-words.ts';
+import { readBucketServers } from '../../../src/pool/buckets/jetstream/stream-settings.ts';
+import { overviewOf, overviewOfMembers } from '../../../src/pool/client/pool-overview.ts';
+import { poolVerdict } from '../../../src/pool/client/pool-verdict.ts';
+import { ReportBuilder } from '../../../src/pool/voter/reports.ts';
+import type { HealthState } from './table.ts';
 
 const THREE = ['v1', 'v2', 'v3'];
 const FIVE = [...THREE, 'v4', 'v5'];

@@ -1,8 +1,8 @@
 // A leader that does not answer the client, such as a Go node or a slow one, is not the same as no leader.
 import { expect, test } from 'vitest';
-import { Observation } from '../../../src/cli/dashboard/observation.js';
-import { clusterVerdict } from '../../../src/client/cluster-verdict.js';
-import { following, leading, statusOf } from '../dashboard/reports.js';
+import { Observation } from '../../../src/cli/dashboard/observation.ts';
+import { clusterVerdict } from '../../../src/client/cluster-verdict.ts';
+import { following, leading, statusOf } from '../dashboard/reports.ts';
 
 const [b, c] = ['b', 'c'].map((id) => following(id, 'a', 1));
 const replica = { counts: true, lastIndex: 9, commitIndex: 9, appliedIndex: 9 };

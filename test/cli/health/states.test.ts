@@ -1,10 +1,10 @@
 // expected.md, row by row: the exit code of `graft status` and the colour of the dashboard.
 import { describe, expect, test } from 'vitest';
-import { Observation } from '../../../src/cli/dashboard/observation.js';
-import { hasAnswers } from '../../../src/cli/dashboard/page/summary.js';
-import { mayBeStalled, STALL_MS, StallWatch } from '../../../src/client/problems.js';
-import { following, leading, statusOf } from '../dashboard/reports.js';
-import { ROWS, STATES } from './table.js';
+import { Observation } from '../../../src/cli/dashboard/observation.ts';
+import { hasAnswers } from '../../../src/cli/dashboard/page/summary.ts';
+import { mayBeStalled, STALL_MS, StallWatch } from '../../../src/client/problems.ts';
+import { following, leading, statusOf } from '../dashboard/reports.ts';
+import { ROWS, STATES } from './table.ts';
 
 const TONES = { green: 'good', orange: 'warn', red: 'bad', grey: 'unseen', 'not seen': 'good' };
 

@@ -1,6 +1,6 @@
-import { readPage } from '../../docs/pages.js';
-import { NODE_STATES } from './node-states.js';
-import { POOL_STATES } from './pool-states.js';
+import { readPage } from '../../docs/pages.ts';
+import { NODE_STATES } from './node-states.ts';
+import { POOL_STATES } from './pool-states.ts';
 
 /** One state of a deployment, as each tool gets to see it. */
 export interface HealthState {

@@ -1,16 +1,16 @@
 // The health verdict reports each fault once, at its cause (docs/internals/status.md).
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { verdictMessages } from '../../../src/base/verdict.js';
-import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js';
-import { PoolChanges } from '../../../src/cli/text/pool-changes.js';
-import { changesBetween } from '../../../src/client/cluster-status.js';
-import { clusterVerdict } from '../../../src/client/cluster-verdict.js';
-import { STALL_MS, StallWatch } from '../../../src/client/problems.js';
-import { overviewOf } from '../../../src/pool/client/pool-overview.js';
-import { electionVerdict, listedTroubles, poolVerdict } from '../../../src/pool/client/pool-verdict.js';
-import { following, leading, statusOf } from '../dashboard/reports.js';
-import { seenSpread, voterReport } from '../pool-reports.js';
-import { hosting, nightly, poolOf, RUN_MS, replicasOf } from './deployments.js';
+import { verdictMessages } from '../../../src/base/verdict.ts';
+import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.ts';
+import { PoolChanges } from '../../../src/cli/text/pool-changes.ts';
+import { changesBetween } from '../../../src/client/cluster-status.ts';
+import { clusterVerdict } from '../../../src/client/cluster-verdict.ts';
+import { STALL_MS, StallWatch } from '../../../src/client/problems.ts';
+import { overviewOf } from '../../../src/pool/client/pool-overview.ts';
+import { electionVerdict, listedTroubles, poolVerdict } from '../../../src/pool/client/pool-verdict.ts';
+import { following, leading, statusOf } from '../dashboard/reports.ts';
+import { seenSpread, voterReport } from '../pool-reports.ts';
+import { hosting, nightly, poolOf, RUN_MS, replicasOf } from './deployments.ts';
 
 const causes = ({ findings }) => findings.map(({ code, subject }) => `${code} ${subject}`.trim());
 const messages = (status) => verdictMessages(clusterVerdict(status));

@@ -1,7 +1,7 @@
 // The listener for health checks and metrics, over real connections.
 import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { StatusServer } from '../../../src/cli/http/status-server.js';
+import { StatusServer } from '../../../src/cli/http/status-server.ts';
 
 test('a route that throws or rejects answers 500, and the other routes keep working', async () => {
   const port = await freePort();

@@ -1,10 +1,10 @@
 // graft kv get, put, del, list and watch. Pipes are in test/kv/client/processes.long.test.ts.
 import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { frozen, gateway, rejects } from '../../kv/client/gateway.js';
-import { serve, until } from '../../kv/server/served-map.js';
-import { recordWarnings } from '../../support/warnings.js';
-import { graftHere } from '../graft-here.js';
+import { frozen, gateway, rejects } from '../../kv/client/gateway.ts';
+import { serve, until } from '../../kv/server/served-map.ts';
+import { recordWarnings } from '../../support/warnings.ts';
+import { graftHere } from '../graft-here.ts';
 
 const kvAt = ({ url }: { url: string }, line: string, { env = {}, signal = undefined } = {}) =>
   graftHere(['kv', ...line.split(' ')], { env: { GRAFT_KV_ENDPOINTS: url, ...env }, signal });

@@ -1,13 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import v8 from 'node:v8';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { limitHeapGrowth } from '../../../src/cli/kv/heap-growth.js';
-import { compiledSourceDir } from '../../support/compiled.js';
-import { temporaryFiles } from '../../support/temporary-files.js';
-import { graftHere } from '../graft-here.js';
+import { limitHeapGrowth } from '../../../src/cli/kv/heap-growth.ts';
+import { temporaryFiles } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -34,7 +32,7 @@ test.each([
   ['--max-old-space-size=512', true],
   ['--max-old-space-size=64 --max_semi_space_size=16', true],
 ])('with %s, the young generation grows: %s', async (NODE_OPTIONS, grows) => {
-  const module = pathToFileURL(`${await compiledSourceDir()}/cli/kv/heap-growth.js`);
+  const module = import.meta.resolve('../../../src/cli/kv/heap-growth.ts');
   const program = `
     import v8 from 'node:v8';
     import { limitYoungGeneration } from '${module}';

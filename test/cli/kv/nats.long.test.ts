@@ -1,12 +1,10 @@
 // graft kv as three processes that talk over a real NATS server.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { InstalledCommand } from '../../docs/installed-command.js';
-import { ShellCommand } from '../../docs/shell-command.js';
-import { graftHere } from '../graft-here.js';
+import { InstalledCommand } from '../../docs/installed-command.ts';
+import { ShellCommand } from '../../docs/shell-command.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
 
 const LIMIT = { timeout: 60_000, interval: 100 };
 
@@ -25,8 +23,7 @@ function ask(node: ShellCommand, init?: RequestInit) {
 test('over NATS all nodes have one map, and two go on after kill -9 of the third', { timeout: 240_000 }, async () => {
   await using command = await InstalledCommand.create();
   await using server = await NatsServer.start();
-  const cwd = await mkdtemp(join(tmpdir(), 'graft-kv-nats-'));
-  onTestFinished(() => rm(cwd, { recursive: true }));
+  const cwd = scratchDirectory();
   const start = (id: string) => {
     const line = `graft kv -c flags --voters a,b,c --id ${id} --dir ./${id} --serve 0 --server ${server.url}`;
     return new ShellCommand(line, { cwd, env: { PATH: command.path, GRAFT_INITIAL_CLUSTER_STATE: 'new' } });

@@ -1,11 +1,14 @@
 // The layout of the dashboard in a real browser, for states that would take many processes to stage.
+
+import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { readAssets } from '../../../src/cli/dashboard/assets.js';
-import { DashboardServer } from '../../../src/cli/dashboard/dashboard-server.js';
-import { Observation } from '../../../src/cli/dashboard/observation.js';
-import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.js';
-import { nightly, poolOf, RUN_MS, replicasOf } from '../health/deployments.js';
-import { TestBrowser } from './browser.js';
+import { readAssets } from '../../../src/cli/dashboard/assets.ts';
+import { DashboardServer } from '../../../src/cli/dashboard/dashboard-server.ts';
+import { Observation } from '../../../src/cli/dashboard/observation.ts';
+import { PoolObservation } from '../../../src/cli/dashboard/pool-observation.ts';
+import { DIST } from '../../support/built.ts';
+import { nightly, poolOf, RUN_MS, replicasOf } from '../health/deployments.ts';
+import { TestBrowser } from './browser.ts';
 
 let browser: TestBrowser;
 beforeAll(async () => {
@@ -17,7 +20,7 @@ async function serve(page: 'cluster' | 'pool', options = {}): Promise<DashboardS
   const listen = { host: '127.0.0.1', port: 0 };
   return DashboardServer.start({
     listen,
-    assets: await readAssets(page),
+    assets: await readAssets(page, pathToFileURL(`${DIST}/cli/`)),
     names: [],
     cluster: 'jobs',
     patienceMs: 600_000,

@@ -6,16 +6,16 @@ import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
-import { startNginx } from '../../kv/client/nginx.js';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess } from '../graft-process.js';
-import { TestBrowser } from './browser.js';
+import { startNginx } from '../../kv/client/nginx.ts';
+import { graftHere } from '../graft-here.ts';
+import { GraftProcess } from '../graft-process.ts';
+import { TestBrowser } from './browser.ts';
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 
 const VOTERS = ['a', 'b', 'c'];
 /** Timings with which a busy machine causes no change of leader. */
-const STEADY = '--election-timeout-min 1500ms --election-timeout-max 1800ms --heartbeat-interval 150ms'.split(' ');
+const STEADY = '--election-timeout-min 4s --election-timeout-max 4.8s --heartbeat-interval 150ms'.split(' ');
 const LIMIT = { timeout: 30_000, interval: 100 };
 /** After its first poll, this dashboard's pages keep showing a leader that has gone. */
 const OUT_OF_DATE = ['--interval', '600s'];
@@ -132,7 +132,7 @@ test('behind nginx, the page reconnects after a restart of the dashboard, and it
   const { page } = visit;
   await shows(page, '#sight', /^live$/);
   await Promise.all([page.waitForResponse((response) => response.status() === 502), before.end('SIGTERM')]);
-  await shows(page, '#sight', /^no connection to graft dashboard \(HTTP 502\); trying again$/);
+  await shows(page, '#sight', /^no connection to graft dashboard \(HTTP 502\); trying again\./);
   await using _after = await startDashboard([], own);
   await shows(page, '#sight', /^live$/);
   const { leader } = await leadership();

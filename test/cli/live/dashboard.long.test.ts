@@ -1,36 +1,28 @@
 // graft dashboard in a real browser, over a real nats-server, with nodes in processes of their own (docs/operations/monitoring.md).
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { MemoryLog, Node } from '../../../src/index.js';
-import { HttpRpcDriver } from '../../../src/transport/http/index.js';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess } from '../graft-process.js';
-import { REBOUND, TestBrowser, type Visit } from './browser.js';
+import { MemoryLog, Node } from '../../../src/index.ts';
+import { HttpRpcDriver } from '../../../src/transport/http/index.ts';
+import { fileDirectory } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
+import { GraftProcess } from '../graft-process.ts';
+import { REBOUND, TestBrowser, type Visit } from './browser.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 /** Timings with which a busy machine causes no change of leader. */
-const STEADY = [
-  '--election-timeout-min',
-  '1500ms',
-  '--election-timeout-max',
-  '1800ms',
-  '--heartbeat-interval',
-  '150ms',
-];
+const STEADY = ['--election-timeout-min', '4s', '--election-timeout-max', '4.8s', '--heartbeat-interval', '150ms'];
 const LIMIT = { timeout: 30_000, interval: 100 };
 const DESKTOP = { viewport: { width: 1_280, height: 900 } };
 const ANIMATED = { reducedMotion: 'no-preference' } as const;
 const PHONE = { viewport: { width: 320, height: 640 }, isMobile: true, hasTouch: true, deviceScaleFactor: 2 };
 
 let server: NatsServer;
-let folder: string;
+const folder = fileDirectory();
 let browser: TestBrowser;
 let dashboard: GraftProcess;
 /** A dashboard that only watches, and that has another host name too. */
@@ -39,7 +31,6 @@ const nodes = new Map<string, GraftProcess>();
 
 // Installs a browser first if there is none.
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'graft-dashboard-'));
   [server, browser] = await Promise.all([NatsServer.start(), TestBrowser.start()]);
   await Promise.all(VOTERS.map(startNode));
   const dashboards = [startDashboard('--allow-step-down'), startDashboard('--allow-host', REBOUND)] as const;
@@ -49,7 +40,6 @@ afterAll(async () => {
   await browser?.[Symbol.asyncDispose]();
   await Promise.all([dashboard, watching, ...nodes.values()].map((one) => one?.[Symbol.asyncDispose]()));
   await server?.stop();
-  await rm(folder, { recursive: true, force: true });
 });
 
 const asked = () => ['--cluster', 'jobs', '--server', server.url];
@@ -347,7 +337,7 @@ describe('a page never shows old information as new', () => {
     await using visit = await browser.visit(urlOf(dashboard));
     await leaderShown(visit.page);
     expect(await dashboard.end('SIGTERM')).toBe(0);
-    await shows(visit.page, '#sight', /^no connection to graft dashboard; trying again$/);
+    await shows(visit.page, '#sight', /^no connection to graft dashboard; trying again\. Last update .+ ago$/);
     expect(dashboard.stderr).toBe('');
   });
 });

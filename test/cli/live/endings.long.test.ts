@@ -1,29 +1,27 @@
 // Every command ends when its work has ended, whatever is still open. So a supervisor can rely on the exit code alone.
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, open, rm } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { REPEATED_SIGNALS } from '../../support/repeated-signals.js';
-import { GraftProcess } from '../graft-process.js';
+import { REPEATED_SIGNALS } from '../../support/repeated-signals.ts';
+import { fileDirectory } from '../../support/temporary-files.ts';
+import { GraftProcess } from '../graft-process.ts';
 
 /** Accepts connections and sends nothing, like a server that was stopped or has run out of memory. */
 let silent: Server;
 const taken = new Set<Socket>();
-let folder: string;
+const folder = fileDirectory();
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'graft-endings-'));
   silent = createServer((socket) => taken.add(socket.on('error', () => undefined))).listen(0, '127.0.0.1');
   await once(silent, 'listening');
 });
 afterAll(async () => {
   for (const socket of taken) socket.destroy();
   silent.close();
-  await rm(folder, { recursive: true, force: true });
 });
 
 const silentPort = () => (silent.address() as AddressInfo).port;

@@ -1,25 +1,23 @@
 // graft run with a program that does not run: another node runs it, and people can see the problem. Also programs that
 // have finished.
-import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
-import { ClusterClient } from '../../../src/client/index.js';
-import { NatsInquirer } from '../../../src/transport/nats/index.js';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess } from '../graft-process.js';
+import { ClusterClient } from '../../../src/client/index.ts';
+import { NatsInquirer } from '../../../src/transport/nats/index.ts';
+import { fileDirectory } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
+import { GraftProcess } from '../graft-process.ts';
 
 let server: NatsServer;
-let folder: string;
+const folder = fileDirectory();
 beforeAll(async () => {
   server = await NatsServer.start();
-  folder = await mkdtemp(join(tmpdir(), 'graft-failing-'));
 });
 afterAll(async () => {
   await server.stop();
-  await rm(folder, { recursive: true, force: true });
 });
 
 const LIMIT = { timeout: 30_000, interval: 50 };

@@ -2,10 +2,10 @@
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { temporaryFiles } from '../../support/temporary-files.js';
-import { Authority } from '../../transport/http/certificates.js';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess } from '../graft-process.js';
+import { temporaryFiles } from '../../support/temporary-files.ts';
+import { Authority } from '../../transport/http/certificates.ts';
+import { graftHere } from '../graft-here.ts';
+import { GraftProcess } from '../graft-process.ts';
 
 const LIMIT = { timeout: 60_000, interval: 100 };
 

@@ -3,18 +3,19 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { Pool } from '../../../src/pool/index.js';
-import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess } from '../graft-process.js';
-import { TestBrowser } from './browser.js';
-import { find, LIMIT, shows, work } from './pool-page.js';
+import { Pool } from '../../../src/pool/index.ts';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
+import { GraftProcess } from '../graft-process.ts';
+import { TestBrowser } from './browser.ts';
+import { find, LIMIT, shows, work } from './pool-page.ts';
 
 vi.setConfig({ testTimeout: 300_000 });
 
 test('with 100,000 shards, the page stays small and live, and finds the leader of any shard', async () => {
-  const [server, browser, folder] = await Promise.all([NatsServer.start(), TestBrowser.start(), scratchDirectory()]);
+  const folder = scratchDirectory();
+  const [server, browser] = await Promise.all([NatsServer.start(), TestBrowser.start()]);
   onTestFinished(() => server.stop());
   onTestFinished(() => browser[Symbol.asyncDispose]());
   const shards = 100_000;

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { graftInit } from '../../docs/graft-init.js';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess, NEEDS_INIT } from '../graft-process.js';
+import { graftInit } from '../../docs/graft-init.ts';
+import { graftHere } from '../graft-here.ts';
+import { GraftProcess, NEEDS_INIT } from '../graft-process.ts';
 
 const LIMIT = { timeout: 60_000, interval: 200 };
 const IDS = ['a', 'b', 'c'];

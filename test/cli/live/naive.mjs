@@ -1,9 +1,9 @@
 // `graft run` without a guard: starts its program when it is elected, and kills it when it is deposed.
 import { spawn } from 'node:child_process';
 
-const { sourceDir, id, voters, url, log, command } = JSON.parse(process.argv[2]);
-const { Node } = await import(`${sourceDir}/index.js`);
-const { NatsRpcDriver } = await import(`${sourceDir}/transport/nats/index.js`);
+const { dist, id, voters, url, log, command } = JSON.parse(process.argv[2]);
+const { Node } = await import(`${dist}/index.js`);
+const { NatsRpcDriver } = await import(`${dist}/transport/nats/index.js`);
 let child;
 const node = await Node.start({
   cluster: { name: 'stamps', voters },

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { Authority, type Identity } from '../../transport/http/certificates.js';
-import { graftHere, stepDownHere } from '../graft-here.js';
-import { GraftProcess } from '../graft-process.js';
+import { Authority, type Identity } from '../../transport/http/certificates.ts';
+import { graftHere, stepDownHere } from '../graft-here.ts';
+import { GraftProcess } from '../graft-process.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 const STEADY = ['--election-timeout-min', '1500ms', '--heartbeat-interval', '150ms'];

@@ -1,18 +1,18 @@
 // graft dashboard --pool in a real browser, with real voters and members over a real nats-server (docs/operations/monitoring.md).
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { GraftError } from '../../../src/base/errors.js';
-import { Pool, type PoolOptions, Voter } from '../../../src/pool/index.js';
-import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { BUCKET_BACKENDS, usePoolBackends } from '../../support/pool-backends.js';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess } from '../graft-process.js';
-import { REBOUND, TestBrowser, type Visit } from './browser.js';
-import { find, LIMIT, shows, work } from './pool-page.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { EXIT } from '../../../src/cli/exit.ts';
+import { Pool, type PoolOptions, Voter } from '../../../src/pool/index.ts';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { JetstreamCluster } from '../../support/jetstream-cluster.ts';
+import { BUCKET_BACKENDS, usePoolBackends } from '../../support/pool-backends.ts';
+import { fileDirectory } from '../../support/temporary-files.ts';
+import { GraftProcess, graft } from '../graft-process.ts';
+import { REBOUND, TestBrowser, type Visit } from './browser.ts';
+import { find, LIMIT, shows, work } from './pool-page.ts';
 
 vi.setConfig({ testTimeout: 300_000 });
 
@@ -22,17 +22,15 @@ const PROMISE_MS = 2_000;
 
 let server: JetstreamCluster;
 let browser: TestBrowser;
-let folder: string;
+const folder = fileDirectory();
 
 // Installs a browser first if there is none.
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'graft-pool-dashboard-'));
   [server, browser] = await Promise.all([JetstreamCluster.start(1), TestBrowser.start()]);
 }, 600_000);
 afterAll(async () => {
   await browser?.[Symbol.asyncDispose]();
   await server?.[Symbol.asyncDispose]();
-  await rm(folder, { recursive: true, force: true });
 });
 
 const backends = usePoolBackends(() => server.urls);
@@ -83,7 +81,18 @@ async function draws({ page }: Visit, squares: readonly number[]): Promise<void>
   await vi.waitFor(async () => expect(await page.evaluate(count)).toEqual(squares), LIMIT);
 }
 
-/** Asks the page who leads a shard. */
+/**
+ * Runs as a process, since loading the command here would block the members. It gives the pool one second to respond, which
+ * a busy machine can miss. Then it has changed nothing.
+ */
+async function stepDown(pool: string, election: string, ...flags: readonly string[]): Promise<void> {
+  const ended = await vi.waitUntil(async () => {
+    const result = await graft(['step-down', '--pool', pool, '--election', election, ...flags]);
+    return result.code !== EXIT.noLeader && result.code !== EXIT.unreachable && result;
+  }, LIMIT);
+  expect(ended).toMatchObject({ code: 0, stdout: expect.stringContaining(`has handed ${election} over`) });
+}
+
 test('1,000 shards: a tenth copy gets its share, a voter is lost and replaced, and then all voters are gone', async () => {
   const copy = (number: number) => startCopy({ name: 'orders', member: `web-${number}`, rpc: rpc() }, 1_000);
   // The copies come first. Otherwise the fastest one would get all shards, and need long to hand them over.
@@ -102,16 +111,7 @@ test('1,000 shards: a tenth copy gets its share, a voter is lost and replaced, a
   await shows(visit, '#changes', /shards moved, evenly spread: 100 each.*web-10 has joined/);
   await shows(visit, '#elections', /^nightly-report is led by web-\d+ term \d+$/);
 
-  const drained = await graftHere([
-    'step-down',
-    '--pool',
-    'orders',
-    '--election',
-    'shard.999',
-    '--server',
-    server.urls.join(),
-  ]);
-  expect(drained).toMatchObject({ code: 0, stdout: expect.stringContaining('has handed shard.999 over') });
+  await stepDown('orders', 'shard.999', '--server', server.urls.join());
 
   await voters.pop()?.close();
   await shows(visit, '#keepers', /v3 does not answer/);
@@ -145,10 +145,9 @@ test.each(BUCKET_BACKENDS)(
     const url = dashboard.stdout.trim();
     await using visit = await browser.visit(url);
     await shows(visit, '#spreads h2', /30 shards over 2 members, evenly spread: 15 each/);
-    const words = ['step-down', '--pool', 'tenants', '--election', 'shard.7'];
-    expect(await graftHere([...words, ...backends.flags(backend)])).toMatchObject({ code: 0 });
+    await stepDown('tenants', 'shard.7', ...backends.flags(backend));
     await first?.close();
-    await shows(visit, '#changes', /evenly spread: 30 each.*a is gone/);
+    for (const change of [/evenly spread: 30 each/, /a is gone/]) await shows(visit, '#changes', change);
     await draws(visit, [30, 0, 0]);
     await shows(visit, '#keepers-title', /^Servers/);
     expect(visit.complaints).toEqual([]);

@@ -1,7 +1,7 @@
 // What the tests of graft dashboard --pool share.
 import { once } from 'node:events';
 import { expect, vi } from 'vitest';
-import type { Visit } from './browser.js';
+import type { Visit } from './browser.ts';
 
 export const LIMIT = { timeout: 90_000, interval: 200 };
 

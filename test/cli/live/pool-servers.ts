@@ -1,8 +1,8 @@
 import { afterAll, beforeAll } from 'vitest';
-import { MemoryJournal, Voter } from '../../../src/pool/index.js';
-import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { usePoolBackends } from '../../support/pool-backends.js';
+import { MemoryJournal, Voter } from '../../../src/pool/index.ts';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { JetstreamCluster } from '../../support/jetstream-cluster.ts';
+import { usePoolBackends } from '../../support/pool-backends.ts';
 
 /**
  * Runs the servers of every kind of pool for the tests of a file.

@@ -1,11 +1,10 @@
 // Pools without writing code: graft voters, and the promises of graft run to its program in a pool (docs/reference/cli.md).
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess, graft } from '../graft-process.js';
+import { fileDirectory } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
+import { GraftProcess, graft } from '../graft-process.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
 
@@ -14,7 +13,7 @@ const VOTERS = ['v1', 'v2', 'v3'] as const;
 const PROMISE = '1500ms';
 
 let server: NatsServer;
-let folder: string;
+const folder = fileDirectory();
 /** The voters for all tests. */
 const voters = new Map<string, GraftProcess>();
 const startVoter = (id: string, directory = id, ...more: readonly string[]) => {
@@ -24,12 +23,10 @@ const startVoter = (id: string, directory = id, ...more: readonly string[]) => {
 };
 beforeAll(async () => {
   server = await NatsServer.start();
-  folder = await mkdtemp(join(tmpdir(), 'graft-pool-'));
 });
 afterAll(async () => {
   for (const voter of voters.values()) await voter[Symbol.asyncDispose]();
   await server.stop();
-  await rm(folder, { recursive: true, force: true });
 });
 
 /** Starts a copy of a service. All copies have the same command line. */

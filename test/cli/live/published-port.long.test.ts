@@ -1,22 +1,18 @@
 // graft run over HTTP behind the published port of a container, or behind a gateway. The others know such a node by an
 // address that is not its own.
 import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { GraftProcess, graft } from '../graft-process.js';
+import { fileDirectory } from '../../support/temporary-files.ts';
+import { GraftProcess, graft } from '../graft-process.ts';
 
 const VOTERS = ['a', 'b'];
 const STEADY = ['--election-timeout-min', '1500ms', '--heartbeat-interval', '150ms'];
 
-let folder: string;
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'graft-published-'));
-});
-afterAll(() => rm(folder, { recursive: true, force: true }));
+const folder = fileDirectory();
 
 /** Forwards each connection to a port of the container, as Docker does for `--publish`. */
 class PublishedPort implements AsyncDisposable {

@@ -1,14 +1,14 @@
 // Secrets and certificates are replaced in their files. Running processes take them over, without a restart.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { ClusterClient } from '../../../src/client/index.js';
-import { HttpInquirer } from '../../../src/transport/http/index.js';
-import { Authority, type Identity } from '../../transport/http/certificates.js';
-import { untilShown } from '../dashboard-events.js';
-import { GraftProcess } from '../graft-process.js';
+import { ClusterClient } from '../../../src/client/index.ts';
+import { HttpInquirer } from '../../../src/transport/http/index.ts';
+import { fileDirectory } from '../../support/temporary-files.ts';
+import { Authority, type Identity } from '../../transport/http/certificates.ts';
+import { untilShown } from '../dashboard-events.ts';
+import { GraftProcess } from '../graft-process.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
 
@@ -16,16 +16,14 @@ const VOTERS = ['a', 'b', 'c'];
 const STEADY = ['--election-timeout-min', '1500ms', '--heartbeat-interval', '150ms'];
 const LIMIT = { timeout: 60_000, interval: 200 };
 
-let folder: string;
+const folder = fileDirectory();
 let former: Authority;
 let next: Authority;
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'graft-renewed-'));
   [former, next] = await Promise.all([Authority.create(), Authority.create()]);
 });
 afterAll(async () => {
   await Promise.all([former, next].map((one) => one[Symbol.asyncDispose]()));
-  await rm(folder, { recursive: true, force: true });
 });
 
 /** Writes the files of `name`, and returns the options that name them. */

@@ -7,10 +7,10 @@ import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePorts, ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { isGone } from '../../../scripts/harness/subprocess.mjs';
 import { ensureFaketime } from '../../../scripts/install/ensure-faketime.mjs';
-import { WallClock } from '../../support/wall-clock.js';
-import { graftHere, stepDownHere } from '../graft-here.js';
-import { GraftProcess } from '../graft-process.js';
-import { RunStage, STEADY } from './run-stage.js';
+import { WallClock } from '../../support/wall-clock.ts';
+import { graftHere, stepDownHere } from '../graft-here.ts';
+import { GraftProcess } from '../graft-process.ts';
+import { RunStage, STEADY } from './run-stage.ts';
 
 const stage = new RunStage();
 

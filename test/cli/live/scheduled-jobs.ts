@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
-import type { Node, ScheduleStore } from '../../../src/index.js';
-import { every } from '../../schedule/stage.js';
-import { graftHere } from '../graft-here.js';
+import type { Node, ScheduleStore } from '../../../src/index.ts';
+import { every } from '../../schedule/stage.ts';
+import { graftHere } from '../graft-here.ts';
 
 const MILLENNIUM = every(1_000 * 365 * 86_400);
 

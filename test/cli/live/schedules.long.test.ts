@@ -1,18 +1,18 @@
 // graft schedules and graft trigger --at, over real servers. On JetStream, they have the documented permissions and no others.
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { MemoryLog, Node } from '../../../src/index.js';
-import { Pool } from '../../../src/pool/index.js';
-import { GROUP_SHARDS } from '../../../src/schedule/group-list.js';
-import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { codeBlocks } from '../../docs/code-blocks.js';
-import { readPage } from '../../docs/pages.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { BUCKET_BACKENDS, POOL_BACKENDS } from '../../support/pool-backends.js';
-import { compiledThreads } from '../../thread/threads.js';
-import { graftHere } from '../graft-here.js';
-import { usePoolServers } from './pool-servers.js';
-import { closedAfterTest, graftJson, ScheduledJobs } from './scheduled-jobs.js';
+import { MemoryLog, Node } from '../../../src/index.ts';
+import { Pool } from '../../../src/pool/index.ts';
+import { GROUP_SHARDS } from '../../../src/schedule/group-list.ts';
+import { ThreadedNode } from '../../../src/thread/index.ts';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { codeBlocks } from '../../docs/code-blocks.ts';
+import { readPage } from '../../docs/pages.ts';
+import { BUCKET_BACKENDS, POOL_BACKENDS } from '../../support/pool-backends.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
+import { usePoolServers } from './pool-servers.ts';
+import { closedAfterTest, graftJson, ScheduledJobs } from './scheduled-jobs.ts';
 
 const { path, text } = await readPage('docs/reference/nats.md');
 const documented = codeBlocks(path, text).find(({ mark }) => mark === 'tested: JetStream permissions').code;
@@ -244,7 +244,7 @@ test.each(['node', 'thread'])('the schedule of a %s is inspected, run again, pau
   const start = async () => {
     if (kind === 'node')
       return await Node.start({ ...common, rpc: new NatsRpcDriver(login('all'), options), log: new MemoryLog() });
-    const [{ ThreadedNode }, log] = [await compiledThreads(), join(await scratchDirectory(), 'log')];
+    const log = join(scratchDirectory(), 'log');
     return await ThreadedNode.start({ ...common, rpc: { nats: login('all'), options }, log });
   };
   expect(await service.graft('schedules', 'list')).toMatchObject({ exit: 3, error: 'NO_LEADER' });

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { isGone } from '../../../scripts/harness/subprocess.mjs';
-import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { GraftProcess } from '../graft-process.js';
+import { JetstreamCluster } from '../../support/jetstream-cluster.ts';
+import { GraftProcess } from '../graft-process.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
 

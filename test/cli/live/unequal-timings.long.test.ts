@@ -1,9 +1,9 @@
 // The margins of `graft run` follow the lease, which is shorter while a voter has shorter timings (rule 8).
 import { expect, test, vi } from 'vitest';
-import { MemoryLog, Node } from '../../../src/index.js';
-import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { GraftProcess } from '../graft-process.js';
-import { RunStage } from './run-stage.js';
+import { MemoryLog, Node } from '../../../src/index.ts';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { GraftProcess } from '../graft-process.ts';
+import { RunStage } from './run-stage.ts';
 
 const stage = new RunStage();
 

@@ -1,28 +1,26 @@
 // Output that nobody reads is lost, and nothing else changes. The readers are closed pipes, pipes that nobody reads,
 // terminals that are stopped with Ctrl-S, and full disks.
 import { execFile } from 'node:child_process';
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { NO_OUTPUT, Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { compiledSourceDir } from '../../support/compiled.js';
-import { GraftProcess } from '../graft-process.js';
+import { GRAFT_MAIN } from '../../support/built.ts';
+import { fileDirectory } from '../../support/temporary-files.ts';
+import { GraftProcess } from '../graft-process.ts';
 
 const execute = promisify(execFile);
 
 let server: NatsServer;
-let folder: string;
+const folder = fileDirectory();
 beforeAll(async () => {
   server = await NatsServer.start();
-  folder = await mkdtemp(join(tmpdir(), 'graft-unread-'));
 });
 afterAll(async () => {
   await server.stop();
-  await rm(folder, { recursive: true, force: true });
 });
 
 const LIMIT = { timeout: 30_000, interval: 20 };
@@ -46,9 +44,8 @@ const diary = async (cluster: string) => (await readFile(diaryOf(cluster), 'utf8
 
 /** Starts `graft` in a shell that redirects its output. */
 async function graftInShell(args: readonly string[], redirection: string): Promise<Subprocess> {
-  const program = `${await compiledSourceDir()}/cli/main.js`;
   const line = `exec "$0" "$@" ${redirection}`;
-  const child = new Subprocess('sh', ['-c', line, process.execPath, program, ...args], NO_OUTPUT);
+  const child = new Subprocess('sh', ['-c', line, process.execPath, GRAFT_MAIN, ...args], NO_OUTPUT);
   onTestFinished(() => child.stop());
   return child;
 }
@@ -81,7 +78,7 @@ describe('graft run', () => {
     const script = `yes & echo "term $GRAFT_TERM" >> ${diaryOf('stopped')}; sleep 0.2`;
     const [command = '', ...rest] = tidying('stopped').slice(0, -1);
     const node = [command, '--first-term', '1', ...rest, script];
-    const words = [process.execPath, `${await compiledSourceDir()}/cli/main.js`, ...node];
+    const words = [process.execPath, GRAFT_MAIN, ...node];
     const pidFile = join(folder, 'stopped.pid');
     const line = `echo $$ > ${pidFile}; exec ${words.map((word) => `'${word}'`).join(' ')}`;
     // Nobody reads the output, so it blocks.
@@ -104,7 +101,7 @@ describe('graft run', () => {
 
 test('graft run that was started with setsid survives its terminal, and hands over when it is asked to', async () => {
   const pidFile = join(folder, 'outliving.pid');
-  const words = [process.execPath, `${await compiledSourceDir()}/cli/main.js`, ...tidying('outliving')];
+  const words = [process.execPath, GRAFT_MAIN, ...tidying('outliving')];
   const quoted = words.map((word) => `'${word}'`).join(' ');
   // The terminal is closed when the program has started. Nobody is told that this node keeps leading.
   const session = `setsid sh -c 'echo $$ > ${pidFile}; exec "$@"' sh ${quoted} & until test -e ${diaryOf('outliving')}; do sleep 0.1; done`;

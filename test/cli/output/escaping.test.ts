@@ -3,15 +3,15 @@
 import { Console } from 'node:console';
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { GraftError } from '../../../src/base/errors.js';
-import { Output } from '../../../src/cli/output/output.js';
-import { Terminal } from '../../../src/cli/output/terminal.js';
-import { systemClock } from '../../../src/runtime/clock.js';
-import { lineWriter } from '../../../src/runtime/logger.js';
-import { Reporter } from '../../../src/runtime/reporter.js';
-import { recordWarnings } from '../../support/warnings.js';
-import { takeText } from '../../support/written.js';
-import { graftHere } from '../graft-here.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { Output } from '../../../src/cli/output/output.ts';
+import { Terminal } from '../../../src/cli/output/terminal.ts';
+import { systemClock } from '../../../src/runtime/clock.ts';
+import { lineWriter } from '../../../src/runtime/logger.ts';
+import { Reporter } from '../../../src/runtime/reporter.ts';
+import { recordWarnings } from '../../support/warnings.ts';
+import { takeText } from '../../support/written.ts';
+import { graftHere } from '../graft-here.ts';
 
 const RAW = 'größe\r\n    at forged\u001b[2J\u009b\u202e';
 const ESCAPED = 'größe\\r\\n    at forged\\u001b[2J\\u009b\\u202e';

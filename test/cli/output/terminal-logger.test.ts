@@ -2,16 +2,16 @@
 
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { GraftError } from '../../../src/base/errors.js';
-import { Output } from '../../../src/cli/output/output.js';
-import { Terminal } from '../../../src/cli/output/terminal.js';
-import { terminalLogger } from '../../../src/cli/output/terminal-logger.js';
-import { RunLog } from '../../../src/cli/run/run-log.js';
-import { EventLoopDelay } from '../../../src/election/node/event-loop-delay.js';
-import { describeBlock } from '../../../src/pool/member/member.js';
-import { lineWriter } from '../../../src/runtime/logger.js';
-import { Reporter } from '../../../src/runtime/reporter.js';
-import { takeText } from '../../support/written.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { Output } from '../../../src/cli/output/output.ts';
+import { Terminal } from '../../../src/cli/output/terminal.ts';
+import { terminalLogger } from '../../../src/cli/output/terminal-logger.ts';
+import { RunLog } from '../../../src/cli/run/run-log.ts';
+import { EventLoopDelay } from '../../../src/election/node/event-loop-delay.ts';
+import { describeBlock } from '../../../src/pool/member/member.ts';
+import { lineWriter } from '../../../src/runtime/logger.ts';
+import { Reporter } from '../../../src/runtime/reporter.ts';
+import { takeText } from '../../support/written.ts';
 
 function command(json = false) {
   const stream = new PassThrough();

@@ -1,8 +1,8 @@
 // Colours and live screens are only for terminals. Everywhere else there are plain lines.
 import { Writable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { Output } from '../../../src/cli/output/output.js';
-import { Terminal } from '../../../src/cli/output/terminal.js';
+import { Output } from '../../../src/cli/output/output.ts';
+import { Terminal } from '../../../src/cli/output/terminal.ts';
 
 class Captured extends Writable {
   text = '';

@@ -4,13 +4,13 @@ import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
-import { Output } from '../../../src/cli/output/output.js';
-import { runProgram } from '../../../src/cli/program.js';
-import { ReplicaHost } from '../../../src/replica/index.js';
-import { HttpRpcDriver } from '../../../src/transport/http/index.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { takeText } from '../../support/written.js';
-import { HttpCluster } from '../../transport/http/http-cluster.js';
+import { Output } from '../../../src/cli/output/output.ts';
+import { runProgram } from '../../../src/cli/program.ts';
+import { ReplicaHost } from '../../../src/replica/index.ts';
+import { HttpRpcDriver } from '../../../src/transport/http/index.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { takeText } from '../../support/written.ts';
+import { HttpCluster } from '../../transport/http/http-cluster.ts';
 
 async function graftInto(out: Writable, line: string): Promise<{ code: number; stderr: string }> {
   const error = new PassThrough();
@@ -20,7 +20,7 @@ async function graftInto(out: Writable, line: string): Promise<{ code: number; s
 }
 
 async function readOnlyFile(): Promise<Writable> {
-  const path = join(await scratchDirectory(), 'out');
+  const path = join(scratchDirectory(), 'out');
   await writeFile(path, '');
   const file = await open(path, 'r');
   onTestFinished(() => file.close());
@@ -46,7 +46,7 @@ test('queries report it as JSON, and a watch ends', async () => {
     id: 'a',
     cluster: { name: 'shop', voters: ['a'] },
     initialClusterState: 'new',
-    directory: await scratchDirectory(),
+    directory: scratchDirectory(),
     rpc: new HttpRpcDriver({ address, allowAdmin: true }),
     timeoutMs: 60_000,
   });
@@ -59,7 +59,7 @@ test('queries report it as JSON, and a watch ends', async () => {
 });
 
 test('a command that has failed keeps its own exit code', async () => {
-  const backup = await scratchDirectory();
+  const backup = scratchDirectory();
   const missing = [{ name: 'tenant', code: 'NO_LEADER', message: 'no leader' }];
   await writeFile(join(backup, 'manifest.json'), JSON.stringify({ version: 1, groups: [], missing }));
   expect(await graftInto(await readOnlyFile(), `snapshot verify ${backup}`)).toEqual({

@@ -2,16 +2,16 @@ import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { BackOff } from '../../../src/base/backoff.js';
-import { DEFAULT_TIMINGS, RELAXED_TIMINGS } from '../../../src/base/timings.js';
-import { parseFlags } from '../../../src/cli/flags/flags.js';
-import { NODE_FLAGS, readTimingFlags, TIMING_FLAGS } from '../../../src/cli/flags/node-flags.js';
-import { table } from '../../../src/cli/output/terminal.js';
-import { isProgram } from '../../../src/cli/run/find-program.js';
-import type { ProgramEnd } from '../../../src/cli/run/guard/guard-messages.js';
-import { PROGRAM_FLAGS, readMarginFlags, readOnExitFlag } from '../../../src/cli/run/run-flags.js';
-import { FailedRuns, RESTART_BACKOFF } from '../../../src/cli/run/supervisor.js';
-import { brief, durationText, elapsed } from '../../../src/cli/text/time-text.js';
+import { BackOff } from '../../../src/base/backoff.ts';
+import { DEFAULT_TIMINGS, RELAXED_TIMINGS } from '../../../src/base/timings.ts';
+import { parseFlags } from '../../../src/cli/flags/flags.ts';
+import { NODE_FLAGS, readTimingFlags, TIMING_FLAGS } from '../../../src/cli/flags/node-flags.ts';
+import { table } from '../../../src/cli/output/terminal.ts';
+import { isProgram } from '../../../src/cli/run/find-program.ts';
+import type { ProgramEnd } from '../../../src/cli/run/guard/guard-messages.ts';
+import { PROGRAM_FLAGS, readMarginFlags, readOnExitFlag } from '../../../src/cli/run/run-flags.ts';
+import { FailedRuns, RESTART_BACKOFF } from '../../../src/cli/run/supervisor.ts';
+import { brief, durationText, elapsed } from '../../../src/cli/text/time-text.ts';
 
 const given = (...args: readonly string[]) =>
   parseFlags({ ...NODE_FLAGS, ...PROGRAM_FLAGS, ...TIMING_FLAGS }, args, {});

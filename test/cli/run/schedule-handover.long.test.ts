@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { GraftProcess } from '../graft-process.js';
+import { JetstreamCluster } from '../../support/jetstream-cluster.ts';
+import { GraftProcess } from '../graft-process.ts';
 
 let server: JetstreamCluster;
 beforeAll(async () => {

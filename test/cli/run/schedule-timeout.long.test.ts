@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { GraftProcess } from '../graft-process.js';
+import { JetstreamCluster } from '../../support/jetstream-cluster.ts';
+import { GraftProcess } from '../graft-process.ts';
 
 test('a hung program that exits with 0 on SIGTERM has timed out, and is retried', async () => {
   await using server = await JetstreamCluster.start(1);

@@ -2,10 +2,10 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { GuardProcess } from '../../../src/cli/run/guard/guard-process.js';
-import { leaseEndFrom } from '../../../src/cli/run/guard/watchdog.js';
-import { machineClocks, SteplessWallTime } from '../../../src/runtime/machine-clocks.js';
-import { LAUNCHERS, LaunchedWorkers, until } from './launched-workers.js';
+import { GuardProcess } from '../../../src/cli/run/guard/guard-process.ts';
+import { leaseEndFrom } from '../../../src/cli/run/guard/watchdog.ts';
+import { machineClocks, SteplessWallTime } from '../../../src/runtime/machine-clocks.ts';
+import { LAUNCHERS, LaunchedWorkers, until } from './launched-workers.ts';
 
 test('while the guard lists processes, it reads messages and stops a program at its deadline', async () => {
   using workers = new LaunchedWorkers();

@@ -1,15 +1,15 @@
 // A program does not outlive its lease: the decision, and its timing (docs/reference/cli.md, what it promises).
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { leaseLeftMs } from '../../../src/base/lease.js';
+import { leaseLeftMs } from '../../../src/base/lease.ts';
 import {
   type BothClocks,
   dueActionOf,
   leaseEndFrom,
   type ProgramLeaseEnd,
   Watchdog,
-} from '../../../src/cli/run/guard/watchdog.js';
-import { machineClocks, SteplessWallTime } from '../../../src/runtime/machine-clocks.js';
+} from '../../../src/cli/run/guard/watchdog.ts';
+import { machineClocks, SteplessWallTime } from '../../../src/runtime/machine-clocks.ts';
 
 const margins = { warnMs: 180, killMs: 90 };
 /** Clocks that nobody has set. */

@@ -2,10 +2,10 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { EXIT } from '../../../src/cli/exit.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { imitatePlatform } from '../../support/platform.js';
-import { graftHere } from '../graft-here.js';
+import { EXIT } from '../../../src/cli/exit.ts';
+import { imitatePlatform } from '../../support/platform.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { graftHere } from '../graft-here.ts';
 
 test.each([
   ['in a cluster', ['--cluster', 'reports']],
@@ -19,7 +19,7 @@ test.each([
 
 test('graft kv is refused, since it could not lock its directory', async () => {
   const address = `127.0.0.1:${await freePort()}`;
-  const directory = join(await scratchDirectory(), 'a');
+  const directory = join(scratchDirectory(), 'a');
   imitatePlatform('win32');
   const node = ['--cluster', 'flags', '--voters', 'a', '--id', 'a', '--dir', directory, '--serve', '127.0.0.1:0'];
   const { code, stderr } = await graftHere(['kv', ...node, '--peers', `a=http://${address}`, '--listen', address]);

@@ -1,8 +1,8 @@
 // The words of graft watch and graft dashboard for a warning that has ended.
 import { expect, test } from 'vitest';
-import { changeText } from '../../../src/cli/text/cluster-text.js';
-import { changesBetween } from '../../../src/client/cluster-status.js';
-import { leading, type Report, statusOf } from '../dashboard/reports.js';
+import { changeText } from '../../../src/cli/text/cluster-text.ts';
+import { changesBetween } from '../../../src/client/cluster-status.ts';
+import { leading, type Report, statusOf } from '../dashboard/reports.ts';
 
 const replica = { counts: false, lastIndex: 0, commitIndex: 0, appliedIndex: 0 };
 

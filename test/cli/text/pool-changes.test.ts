@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { MAX_ERROR_LENGTH } from '../../../src/base/printable.js';
-import { PoolChanges } from '../../../src/cli/text/pool-changes.js';
-import { overviewOf } from '../../../src/pool/client/pool-overview.js';
-import { parseElectionName } from '../../../src/pool/core/ids.js';
-import type { PoolReport } from '../../../src/pool/wire/codec.js';
-import { seenSpread, voterReport } from '../pool-reports.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { MAX_ERROR_LENGTH } from '../../../src/base/printable.ts';
+import { PoolChanges } from '../../../src/cli/text/pool-changes.ts';
+import { overviewOf } from '../../../src/pool/client/pool-overview.ts';
+import { parseElectionName } from '../../../src/pool/core/ids.ts';
+import type { PoolReport } from '../../../src/pool/wire/codec.ts';
+import { seenSpread, voterReport } from '../pool-reports.ts';
 
 /** 90 shards, of which `m2` leads those below `moved` and `m1` the rest. */
 function overview(moved: number, more: Partial<PoolReport> = {}) {

@@ -1,13 +1,13 @@
 // The picture of a shard group in `graft status --pool`: a bar for each member, and what still has to move.
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { Output } from '../../../src/cli/output/output.js';
-import { Terminal } from '../../../src/cli/output/terminal.js';
-import { spreadLines } from '../../../src/cli/text/pool-text.js';
-import { spreadsOf } from '../../../src/pool/client/spread-overview.js';
-import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.js';
-import type { PoolReport } from '../../../src/pool/wire/codec.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { Output } from '../../../src/cli/output/output.ts';
+import { Terminal } from '../../../src/cli/output/terminal.ts';
+import { spreadLines } from '../../../src/cli/text/pool-text.ts';
+import { spreadsOf } from '../../../src/pool/client/spread-overview.ts';
+import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.ts';
+import type { PoolReport } from '../../../src/pool/wire/codec.ts';
 
 /** Makes the report of a voter that sees members `m1`, `m2` and so on lead so many shards. */
 function report(shards: number, led: readonly number[]): PoolReport {
@@ -46,4 +46,11 @@ test('shards count as led when a quorum of voters says so', () => {
   const restarted = report(90, [0, 0, 0]);
   expect(picture(restarted, ...same(report(90, [30, 30, 30])).slice(1))[0]).toMatch(/evenly spread/);
   expect(picture(restarted, restarted, report(90, [30, 30, 30]))[0]).toMatch(/90 without a leader/);
+});
+
+test('a draining member is not among those that the shards are spread over', () => {
+  const members = [{ member: 'm1', session: 1, led: 0, profile: { isDraining: true } }];
+  expect(picture(...same({ ...report(300, [0, 300]), members }))[0]).toBe(
+    'shard: 300 shards over one member (and 1 draining), evenly spread: 300 each',
+  );
 });

@@ -3,13 +3,13 @@
 import { PassThrough } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
-import { fitLines, fitTable } from '../../../src/cli/output/fit.js';
-import { Output } from '../../../src/cli/output/output.js';
-import { Terminal } from '../../../src/cli/output/terminal.js';
-import { statusLines } from '../../../src/cli/text/cluster-text.js';
-import { electionLines, overviewLines } from '../../../src/cli/text/pool-text.js';
-import { takeText } from '../../support/written.js';
-import { hosting, nightly, poolOf, RUN_MS, replicasOf } from '../health/deployments.js';
+import { fitLines, fitTable } from '../../../src/cli/output/fit.ts';
+import { Output } from '../../../src/cli/output/output.ts';
+import { Terminal } from '../../../src/cli/output/terminal.ts';
+import { statusLines } from '../../../src/cli/text/cluster-text.ts';
+import { electionLines, overviewLines } from '../../../src/cli/text/pool-text.ts';
+import { takeText } from '../../support/written.ts';
+import { hosting, nightly, poolOf, RUN_MS, replicasOf } from '../health/deployments.ts';
 
 /** Returns what the reader sees. Without `columns`, the output is a pipe. */
 function printed(render, columns?: number): string {

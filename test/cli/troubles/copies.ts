@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { vi } from 'vitest';
-import type { GraftProcess } from '../graft-process.js';
-import { type Life, Stamps } from '../live/lives.js';
-import { LIMIT_MS } from './duration.js';
+import type { GraftProcess } from '../graft-process.ts';
+import { type Life, Stamps } from '../live/lives.ts';
+import { LIMIT_MS } from './duration.ts';
 
 export const VOTERS = ['a', 'b', 'c'] as const;
 

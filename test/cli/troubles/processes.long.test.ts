@@ -1,22 +1,22 @@
 // Three graft run, and three services that use the library, go through one problem of processes, logs and clocks after the
 // other. Nobody steps in. One copy of each works after each problem, and two never work at once.
-import { mkdir, mkdtemp, readlink, rename, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readlink, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { ensureFaketime } from '../../../scripts/install/ensure-faketime.mjs';
-import { ClusterClient } from '../../../src/client/index.js';
-import { NatsInquirer } from '../../../src/transport/nats/index.js';
-import { entryPointsDir } from '../../support/compiled.js';
-import { WallClock } from '../../support/wall-clock.js';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess } from '../graft-process.js';
-import { overlaps } from '../live/lives.js';
-import { Copies, longestPauseMs, VOTERS } from './copies.js';
-import { LIMIT_MS, TROUBLE_MS } from './duration.js';
+import { ClusterClient } from '../../../src/client/index.ts';
+import { NatsInquirer } from '../../../src/transport/nats/index.ts';
+import { DIST } from '../../support/built.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { WallClock } from '../../support/wall-clock.ts';
+import { graftHere } from '../graft-here.ts';
+import { GraftProcess } from '../graft-process.ts';
+import { overlaps } from '../live/lives.ts';
+import { Copies, longestPauseMs, VOTERS } from './copies.ts';
+import { LIMIT_MS, TROUBLE_MS } from './duration.ts';
 
 interface Trouble {
   /** As the operator sees it. */
@@ -38,8 +38,7 @@ const STEADY = [
 test('three graft run and three services outlive every trouble around them, and one copy of each works after each', {
   timeout: 20 * (TROUBLE_MS + LIMIT_MS),
 }, async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'graft-troubles-'));
-  onTestFinished(() => rm(folder, { recursive: true, maxRetries: 5 }));
+  const folder = scratchDirectory();
   const keep = <Resource extends AsyncDisposable>(resource: Resource): Resource => {
     onTestFinished(() => resource[Symbol.asyncDispose]());
     return resource;
@@ -48,7 +47,6 @@ test('three graft run and three services outlive every trouble around them, and 
   const clock = new WallClock(join(folder, 'clock'), 'library' in found ? found.library : undefined);
   const { env } = clock;
   const { url } = keep(await NatsServer.start());
-  const sourceDir = await entryPointsDir();
   const logOf = (kind: string, id: string) => join(folder, `${kind}-${id}.json`);
   const placeOf = async (kind: string) => {
     const orders = join(folder, `${kind}-orders`);
@@ -84,7 +82,7 @@ test('three graft run and three services outlive every trouble around them, and 
       launch: async (id, stamps) => {
         const cluster = { name: 'services', voters: VOTERS };
         const node = { cluster, id, log: logOf('services', id), timings: 'relaxed' };
-        const settings = { sourceDir, node, url, stamps, orders: serviceOrders };
+        const settings = { dist: DIST, node, url, stamps, orders: serviceOrders };
         return GraftProcess.startProgram(script('service.mjs'), [JSON.stringify(settings)], { env });
       },
     }),

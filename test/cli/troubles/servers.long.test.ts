@@ -1,20 +1,20 @@
 // Three graft run, over a cluster of three nats-server, go through one problem after the other. None of them is started
 // again, and the cluster has a leader after each.
-import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
-import { ClusterClient } from '../../../src/client/index.js';
-import { NatsInquirer } from '../../../src/transport/nats/index.js';
-import { NatsOperator } from '../../support/nats-jwt.js';
-import { Authority } from '../../transport/http/certificates.js';
-import { untilShown } from '../dashboard-events.js';
-import { graftHere } from '../graft-here.js';
-import { GraftProcess, graft } from '../graft-process.js';
-import { LIMIT_MS, TROUBLE_MS } from './duration.js';
+import { ClusterClient } from '../../../src/client/index.ts';
+import { NatsInquirer } from '../../../src/transport/nats/index.ts';
+import { NatsOperator } from '../../support/nats-jwt.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { Authority } from '../../transport/http/certificates.ts';
+import { untilShown } from '../dashboard-events.ts';
+import { graftHere } from '../graft-here.ts';
+import { GraftProcess, graft } from '../graft-process.ts';
+import { LIMIT_MS, TROUBLE_MS } from './duration.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 const LIMIT = { timeout: LIMIT_MS, interval: 100 };
@@ -31,8 +31,7 @@ interface Trouble {
 test('three graft run survive every problem of their servers, and the cluster has a leader after each', {
   timeout: 20 * (TROUBLE_MS + LIMIT_MS),
 }, async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'graft-troubles-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const folder = scratchDirectory();
   const operator = new NatsOperator();
   const credentials = join(folder, 'node.creds');
   /** Replaces a file in one step, so that nobody reads half of it. */

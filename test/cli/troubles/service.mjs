@@ -2,9 +2,9 @@
 import { setTimeout } from 'node:timers/promises';
 import { isOrdered, STAMP_EVERY_MS, stamp } from './orders.mjs';
 
-const { sourceDir, node: options, url, stamps, orders } = JSON.parse(process.argv[2]);
-const { Node } = await import(`${sourceDir}/index.js`);
-const { NatsRpcDriver } = await import(`${sourceDir}/transport/nats/index.js`);
+const { dist, node: options, url, stamps, orders } = JSON.parse(process.argv[2]);
+const { Node } = await import(`${dist}/index.js`);
+const { NatsRpcDriver } = await import(`${dist}/transport/nats/index.js`);
 
 const { id } = options;
 const node = await Node.start({ ...options, rpc: new NatsRpcDriver({ servers: url }) });

@@ -1,5 +1,5 @@
-import type { ConsumerProject } from '../consumer-project.js';
-import { captures, type Surface } from './surface.js';
+import type { ConsumerProject } from '../consumer-project.ts';
+import { captures, type Surface } from './surface.ts';
 
 /** A line such as `  -c, --cluster NAME  the cluster's name`. The description may start on the next line. */
 const FLAG_LINE = /^ {2}(?:(-\w), | {4})(--[a-z-]+)( \S+)?(?: {2}|$)/gm;

@@ -1,10 +1,10 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ConsumerProject } from '../consumer-project.js';
-import { readCommands } from './commands.js';
+import type { ConsumerProject } from '../consumer-project.ts';
+import { readCommands } from './commands.ts';
 import { readErrorCodes } from './declarations.mjs';
-import { readRoutes } from './routes.js';
-import type { Surface } from './surface.js';
+import { readRoutes } from './routes.ts';
+import type { Surface } from './surface.ts';
 
 /** Loads each entry point both ways, and registers all metrics with a real registry. */
 const INSPECT_MODULES = `

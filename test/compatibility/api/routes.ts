@@ -1,8 +1,8 @@
 import { request } from 'node:http';
 import { setTimeout } from 'node:timers/promises';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import type { ConsumerProject } from '../consumer-project.js';
-import { captures, type Surface } from './surface.js';
+import type { ConsumerProject } from '../consumer-project.ts';
+import { captures, type Surface } from './surface.ts';
 
 /** PUT comes first and DELETE last, so that the key of `graft kv` exists for every request. */
 const METHODS = ['PUT', 'GET', 'HEAD', 'POST', 'PATCH', 'DELETE'];

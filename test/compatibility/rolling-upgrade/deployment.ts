@@ -5,10 +5,10 @@ import { join, sep } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
-import { GraftProcess } from '../../cli/graft-process.js';
-import { nowUs } from '../../verification/processes/clock.js';
-import type { Answer } from '../../verification/processes/entries.js';
-import type { Installation } from './installation.js';
+import { GraftProcess } from '../../cli/graft-process.ts';
+import { nowUs } from '../../verification/processes/clock.ts';
+import type { Answer } from '../../verification/processes/entries.ts';
+import type { Installation } from './installation.ts';
 
 const LIMIT_MS = 60_000;
 

@@ -1,9 +1,9 @@
 // Hosts of release 2.0 and of the current code in one cluster, in simulated time.
 import { createRequire } from 'node:module';
 import { builtRelease } from '../../../scripts/build/built-release.mjs';
-import { ReplicaHost } from '../../../src/replica/index.js';
-import { MockRpcDriver, NodeClock, SimulatedHostStorage, seededRng } from '../../../src/testing/index.js';
-import { Hosts } from '../../host/hosts.js';
+import { ReplicaHost } from '../../../src/replica/index.ts';
+import { MockRpcDriver, NodeClock, SimulatedHostStorage, seededRng } from '../../../src/testing/index.ts';
+import { Hosts } from '../../host/hosts.ts';
 
 export const CURRENT = { ReplicaHost, SimulatedHostStorage };
 

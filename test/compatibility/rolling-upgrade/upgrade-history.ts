@@ -1,6 +1,6 @@
 // What the reports of a deployment's processes show: violations of safety, and pauses in the work.
-import { overlaps, spansOfAnswers } from '../../verification/processes/history.js';
-import type { Service } from './deployment.js';
+import { overlaps, spansOfAnswers } from '../../verification/processes/history.ts';
+import type { Service } from './deployment.ts';
 
 /** Returns one line for each time that two leaders of an election acted at once, or that its token did not rise. */
 export function leadershipViolations(services: readonly Service[], election: string): readonly string[] {

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import { nowUs } from '../../verification/processes/clock.js';
-import type { Deployment, Program, Service } from './deployment.js';
-import type { Installation } from './installation.js';
-import { describePauses, leadershipViolations, type Step } from './upgrade-history.js';
+import { nowUs } from '../../verification/processes/clock.ts';
+import type { Deployment, Program, Service } from './deployment.ts';
+import type { Installation } from './installation.ts';
+import { describePauses, leadershipViolations, type Step } from './upgrade-history.ts';
 
 export const SHARDS = ['shard.0', 'shard.1', 'shard.2', 'shard.3'];
 

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { ControlPlane, hasControlPlane } from './control-plane.js';
+import { ControlPlane, hasControlPlane } from './control-plane.ts';
 
 // The tests mostly wait for rollout.sh, each in its own namespace.
 vi.setConfig({ testTimeout: 300_000, maxConcurrency: 3 });
@@ -33,10 +33,13 @@ class Installation implements AsyncDisposable {
   #isOver = false;
   #running: Promise<void> | undefined;
 
-  constructor(
-    readonly namespace: string,
-    readonly items,
-  ) {}
+  readonly namespace: string;
+  readonly items;
+
+  constructor(namespace: string, items) {
+    this.namespace = namespace;
+    this.items = items;
+  }
 
   static async of(file: string, namespace: string, change = (_spec) => {}): Promise<Installation> {
     const items = parseAllDocuments(await readFile(path(file), 'utf8')).map((each) => each.toJS());

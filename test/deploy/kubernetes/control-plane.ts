@@ -8,7 +8,7 @@ import { Agent, request } from 'undici';
 import { vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { NO_OUTPUT, Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { isInstalled } from '../../support/tools.js';
+import { isInstalled } from '../../support/tools.ts';
 
 const execute = promisify(execFile);
 const PROGRAMS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'];

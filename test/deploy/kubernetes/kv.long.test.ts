@@ -1,6 +1,5 @@
 /** deploy/kubernetes/kv.yaml: valid by Kubernetes' own schemas, and run as it says. */
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StatefulSet } from 'kubernetes-models/apps/v1';
 import { PodDisruptionBudget } from 'kubernetes-models/policy/v1';
@@ -8,11 +7,12 @@ import { Service } from 'kubernetes-models/v1';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { graftHere } from '../../cli/graft-here.js';
-import { GraftProcess, NEEDS_INIT } from '../../cli/graft-process.js';
-import { graftInit } from '../../docs/graft-init.js';
-import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
-import { documentedDiskBytes } from '../../support/disk-formula.js';
+import { graftHere } from '../../cli/graft-here.ts';
+import { GraftProcess, NEEDS_INIT } from '../../cli/graft-process.ts';
+import { graftInit } from '../../docs/graft-init.ts';
+import { PATIENT_FLAGS } from '../../docs/patient-timings.ts';
+import { documentedDiskBytes } from '../../support/disk-formula.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
 
 const read = (path: string) => readFile(new URL(`../../../deploy/${path}`, import.meta.url), 'utf8');
 const [clients, peers, set, budget] = parseAllDocuments(await read('kubernetes/kv.yaml')).map((each) => each.toJS());
@@ -62,8 +62,7 @@ const headers = { authorization: 'Bearer the-secret-of-the-tokens' };
 
 /** Runs the manifest's arguments as processes, with local ports and folders. */
 async function podsOf(count: number) {
-  const folder = await mkdtemp(join(tmpdir(), 'graft-kv-pods-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const folder = scratchDirectory();
   for (const name of ['peers', 'tokens']) await writeFile(join(folder, name), `the-secret-of-the-${name}`);
   await graftInit(folder, '0', '1', '2');
   const ports = await ReservedPorts.reserve(3 * count);

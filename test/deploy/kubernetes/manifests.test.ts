@@ -4,9 +4,9 @@ import { StatefulSet } from 'kubernetes-models/apps/v1';
 import { PodDisruptionBudget } from 'kubernetes-models/policy/v1';
 import { Service } from 'kubernetes-models/v1';
 import { describe, expect, test } from 'vitest';
-import { DEFAULT_TIMINGS } from '../../../src/base/timings.js';
-import { UserProject } from '../../docs/user-project.js';
-import { type Manifest, only, podOf, readManifests } from './manifests.js';
+import { DEFAULT_TIMINGS } from '../../../src/base/timings.ts';
+import { UserProject } from '../../docs/user-project.ts';
+import { type Manifest, only, podOf, readManifests } from './manifests.ts';
 
 const manifests = await readManifests();
 const store = await readManifests('store.yaml');

@@ -7,9 +7,9 @@ import { promisify } from 'node:util';
 import type { IContainer } from 'kubernetes-models/v1';
 import { expect, vi } from 'vitest';
 import { ensureNpmPackage } from '../../../scripts/install/install-npm-package.mjs';
-import { manualPath } from '../../docs/pages.js';
-import { RunningService } from '../../docs/running-service.js';
-import { UserProject } from '../../docs/user-project.js';
+import { manualPath } from '../../docs/pages.ts';
+import { RunningService } from '../../docs/running-service.ts';
+import { UserProject } from '../../docs/user-project.ts';
 
 export const LIMIT = { timeout: 30_000, interval: 100 };
 

@@ -3,8 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { Pod } from 'kubernetes-models/v1';
 import { expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { codeBlocks } from '../../docs/code-blocks.js';
-import { readPage } from '../../docs/pages.js';
+import { codeBlocks } from '../../docs/code-blocks.ts';
+import { readPage } from '../../docs/pages.ts';
 
 const read = (path: string) => readFile(new URL(`../../../deploy/${path}`, import.meta.url), 'utf8');
 const manifests = parseAllDocuments(await read('kubernetes/kv.yaml')).map((each) => each.toJS());

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { createReplicaServer } from '../../../examples/kubernetes/replica-server.mjs';
-import { SimulatedReplicas } from '../../verification/replica-worlds/simulated-replicas.js';
+import { SimulatedReplicas } from '../../verification/replica-worlds/simulated-replicas.ts';
 
 test('/alive succeeds without a leader, and fails once the replica has closed', async () => {
   const world = await SimulatedReplicas.start();

@@ -2,9 +2,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePort, freePorts, ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import { samplesOf } from '../../metrics/exposition.js';
-import { only, podOf, readManifests } from './manifests.js';
-import { createImage, editProgram, LIMIT, Pod } from './pods.js';
+import { samplesOf } from '../../metrics/exposition.ts';
+import { only, podOf, readManifests } from './manifests.ts';
+import { createImage, editProgram, LIMIT, Pod } from './pods.ts';
 
 const { pod, container, names } = podOf(only('StatefulSet', await readManifests()));
 

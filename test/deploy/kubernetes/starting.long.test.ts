@@ -4,8 +4,8 @@ import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import { test } from 'vitest';
 import { ensureSqlite } from '../../../scripts/ensure-sqlite.mjs';
-import { podOf, readManifests } from './manifests.js';
-import { createImage, Pod } from './pods.js';
+import { podOf, readManifests } from './manifests.ts';
+import { createImage, Pod } from './pods.ts';
 
 const NODE_PATH = dirname(await ensureSqlite());
 

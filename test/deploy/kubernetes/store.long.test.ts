@@ -5,8 +5,8 @@ import { text } from 'node:stream/consumers';
 import { test } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { createImage, editProgram, LIMIT } from './pods.js';
-import { startStorePod, visit } from './store.js';
+import { createImage, editProgram, LIMIT } from './pods.ts';
+import { startStorePod, visit } from './store.ts';
 
 test.concurrent('three pods share a map once all have started, and one drains and restarts without VOTERS', async ({
   expect,

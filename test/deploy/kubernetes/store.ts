@@ -1,8 +1,8 @@
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { graftInit } from '../../docs/graft-init.js';
-import type { UserProject } from '../../docs/user-project.js';
-import { only, podOf, readManifests } from './manifests.js';
-import { Pod } from './pods.js';
+import { graftInit } from '../../docs/graft-init.ts';
+import type { UserProject } from '../../docs/user-project.ts';
+import { only, podOf, readManifests } from './manifests.ts';
+import { Pod } from './pods.ts';
 
 const { container } = podOf(only('StatefulSet', await readManifests('store.yaml')));
 

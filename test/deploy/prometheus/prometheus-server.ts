@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { vi } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
 import { NO_OUTPUT, Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { ALERT_FILES } from './files.js';
+import { ALERT_FILES } from './files.ts';
 
-export { isInstalled } from '../../support/tools.js';
+export { isInstalled } from '../../support/tools.ts';
 
 /** @returns what promtool has to complain about; nothing when it is content. */
 export async function promtool(args: readonly string[], input = ''): Promise<string> {

@@ -1,8 +1,8 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Alert } from './files.js';
-import { promtool } from './prometheus-server.js';
+import type { Alert } from './files.ts';
+import { promtool } from './prometheus-server.ts';
 
 /** The part of a test in promtool's format that decides which rules it needs. */
 interface RuleTest {

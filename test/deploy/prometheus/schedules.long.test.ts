@@ -1,15 +1,15 @@
 // Real schedules in simulated time: their scrapes, before and after a change of leader, go through promtool.
 import * as prom from 'prom-client';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { NodeMetrics, PoolMetrics } from '../../../src/metrics/index.js';
-import { ScheduledJobs } from '../../cli/live/scheduled-jobs.js';
-import { SimulatedMaps } from '../../map/simulated-maps.js';
-import { samplesOf } from '../../metrics/exposition.js';
-import { PoolSim } from '../../pool/pool-sim.js';
-import { EPOCH_MS, every, MemoryStore } from '../../schedule/stage.js';
-import { readAlerts } from './files.js';
-import { isInstalled } from './prometheus-server.js';
-import { testRules } from './rule-tests.js';
+import { NodeMetrics, PoolMetrics } from '../../../src/metrics/index.ts';
+import { ScheduledJobs } from '../../cli/live/scheduled-jobs.ts';
+import { SimulatedMaps } from '../../map/simulated-maps.ts';
+import { samplesOf } from '../../metrics/exposition.ts';
+import { PoolSim } from '../../pool/pool-sim.ts';
+import { EPOCH_MS, every, MemoryStore } from '../../schedule/stage.ts';
+import { readAlerts } from './files.ts';
+import { isInstalled } from './prometheus-server.ts';
+import { testRules } from './rule-tests.ts';
 
 const hasPromtool = await isInstalled('promtool');
 const rules = await readAlerts();

@@ -3,12 +3,12 @@
 import { readFile } from 'node:fs/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
-import { type Sample, Samples } from '../../metrics/exposition.js';
-import { ALERT_FILES, ALERT_STORIES, readAlerts, readDashboard } from './files.js';
-import { isInstalled, PrometheusServer, promtool } from './prometheus-server.js';
-import { missingFrom, relianceOf } from './promql.js';
-import { testRules } from './rule-tests.js';
-import { ScrapedCluster } from './scraped-cluster.js';
+import { type Sample, Samples } from '../../metrics/exposition.ts';
+import { ALERT_FILES, ALERT_STORIES, readAlerts, readDashboard } from './files.ts';
+import { isInstalled, PrometheusServer, promtool } from './prometheus-server.ts';
+import { missingFrom, relianceOf } from './promql.ts';
+import { testRules } from './rule-tests.ts';
+import { ScrapedCluster } from './scraped-cluster.ts';
 
 const alerts = await readAlerts();
 const stories = parse(await readFile(ALERT_STORIES, 'utf8'));

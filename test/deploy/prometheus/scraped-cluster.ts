@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import * as prom from 'prom-client';
-import { Node } from '../../../src/election/node/node.js';
-import { MemoryLog } from '../../../src/election/storage/term-log.js';
-import { NodeMetrics } from '../../../src/metrics/node-metrics.js';
-import { PoolMetrics } from '../../../src/metrics/pool-metrics.js';
-import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.js';
-import { MemoryNetwork } from '../../../src/testing/network/memory-network.js';
-import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { type Samples, samplesOf } from '../../metrics/exposition.js';
+import { Node } from '../../../src/election/node/node.ts';
+import { MemoryLog } from '../../../src/election/storage/term-log.ts';
+import { NodeMetrics } from '../../../src/metrics/node-metrics.ts';
+import { PoolMetrics } from '../../../src/metrics/pool-metrics.ts';
+import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.ts';
+import { MemoryNetwork } from '../../../src/testing/network/memory-network.ts';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
+import { type Samples, samplesOf } from '../../metrics/exposition.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 /** Has a sample in every metric of schedules. schedules.long.test.ts scrapes real ones. */
@@ -107,7 +107,7 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
     rpc: new MockRpcDriver(network),
     log: new MemoryLog(),
   });
-  // Gives the node the metrics of a replica. test/verification/replica-worlds/status.test.ts has their real values.
+  // Gives the node the metrics of a replica. test/verification/replica-worlds/status.full.test.ts has their real values.
   const status = node.status.bind(node);
   const members = [{ id, role: 'voter', isLeader: false, isActive: true, lastHeardMs: 1, entriesBehind: 0 }];
   const replica = {
@@ -119,7 +119,7 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
     members,
     diskUsage: 0.1,
   };
-  // And those of a host, which test/cli/commands/hosts.test.ts checks.
+  // And those of a host, which test/cli/commands/hosts.live.full.test.ts checks.
   const groups = {
     ...{ listed: 2, maxGroups: 10, local: 2, leading: 1, resting: 1, queued: 0, retiring: [], diskBytes: 4_096 },
     ...{ moving: 0, underReplicated: 0, hosts: [{ id, zone: 'west', copies: 2 }] },

@@ -1,17 +1,17 @@
 /** deploy/systemd: what docs/operations/deploying.md says of the unit, and systemd's own opinion where there is one. */
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { DEFAULT_TIMINGS } from '../../../src/base/timings.js';
-import { parseFlags } from '../../../src/cli/flags/flags.js';
-import { NATS_FLAGS } from '../../../src/cli/flags/nats-flags.js';
-import { runCommand } from '../../../src/cli/run/command.js';
-import { STEP_DOWN_LIMIT_MS } from '../../../src/client/cluster-client.js';
-import { isInstalled, requiresTools } from '../../support/tools.js';
-import { command, environment, settings, unit } from './unit.js';
+import { describe, expect, test } from 'vitest';
+import { DEFAULT_TIMINGS } from '../../../src/base/timings.ts';
+import { parseFlags } from '../../../src/cli/flags/flags.ts';
+import { NATS_FLAGS } from '../../../src/cli/flags/nats-flags.ts';
+import { runCommand } from '../../../src/cli/run/command.ts';
+import { STEP_DOWN_LIMIT_MS } from '../../../src/client/cluster-client.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { isInstalled, requiresTools } from '../../support/tools.ts';
+import { command, environment, settings, unit } from './unit.ts';
 
 const execute = promisify(execFile);
 
@@ -23,8 +23,7 @@ function seconds(text: string | undefined): number {
 /** systemd-analyze, on a copy of the unit whose program is there. @returns its exit code and what it says. */
 async function analyze(text: string, ...args: readonly string[]): Promise<{ code: number | 'none'; output: string }> {
   if (!(await isInstalled('systemd-analyze'))) return { code: 'none', output: '' };
-  const home = await mkdtemp(join(tmpdir(), 'graft-unit-'));
-  onTestFinished(() => rm(home, { recursive: true }));
+  const home = scratchDirectory();
   const file = join(home, 'graft@.service');
   await writeFile(file, text.replace('/usr/bin/graft', process.execPath));
   try {

@@ -31,6 +31,8 @@ const BY_ORIGIN = {
   'units and time zones': 'UTC',
   'examples and placeholders':
     'Acme BACKUP_DIR BACKUP_PORT DATABASE_URL DIR.SUFFIX FILE.RANDOM.part LAST_COMMAND_FILE NAME NAME.ID SKIP_COMMANDS VOTERS _ acme acme.com b c log.old order.seq orders.eu x x.b',
+  'removed, as the changelog says':
+    'ControlServer.allowsAdmin PoolWorld.pendingChange World.quieten cleaning serviceTimers',
   'mistakes that are refused': 'grantVotes onStateChange username',
   'ours, in input or output that has no public type':
     'CRON_TZ GraftPoolSchedule GraftWarning TZ blocked current err graft_keys graft_messages manual ok rejects ttl unknown yes',

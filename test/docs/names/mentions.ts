@@ -1,4 +1,4 @@
-import { codeOf, type Page } from '../pages.js';
+import { codeOf, type Page } from '../pages.ts';
 
 /** A name that a page uses. */
 export interface Mention {

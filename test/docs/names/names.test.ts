@@ -1,9 +1,9 @@
 // Every name in a page exists, and is public unless the page is about the internals. A path such as `node.status().work`
 // is followed through the types. A bare name such as `work` only has to belong to some public type.
 import { describe, expect, test } from 'vitest';
-import { type Page, readPages } from '../pages.js';
-import { EXCEPTIONS } from './exceptions.js';
-import { Vocabulary } from './vocabulary.js';
+import { type Page, readPages } from '../pages.ts';
+import { EXCEPTIONS } from './exceptions.ts';
+import { Vocabulary } from './vocabulary.ts';
 
 const vocabulary = new Vocabulary();
 

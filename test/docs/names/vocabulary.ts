@@ -2,10 +2,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { runInNewContext } from 'node:vm';
 import manifest from '../../../package.json' with { type: 'json' };
-import { KV_STATUS } from '../../../src/kv/server/kv-error.js';
-import { parseSurface } from '../../compatibility/api/surface.js';
-import { codeOf, type Page } from '../pages.js';
-import { type Mention, mentionsIn } from './mentions.js';
+import { KV_STATUS } from '../../../src/kv/server/kv-error.ts';
+import { parseSurface } from '../../compatibility/api/surface.ts';
+import { codeOf, type Page } from '../pages.ts';
+import { type Mention, mentionsIn } from './mentions.ts';
 import { PublicTypes } from './public-types.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -44,7 +44,7 @@ const REPOSITORY = ['src', 'test', 'scripts', 'bench', 'proto', 'deploy', 'examp
  * define an interface which the API report lacks, such as a wire format or the output of a command.
  */
 const SUBJECTS: readonly (readonly [pages: RegExp, paths: readonly string[]])[] = [
-  [/^docs\/internals\/|^CONTRIBUTING|^src\//, REPOSITORY],
+  [/^docs\/internals\/|^CONTRIBUTING|^test\/verification\/|^src\//, REPOSITORY],
   [/^test\/findings\//, ['test/findings']],
   [/^examples\//, ['examples']],
   [/guide\/recipes/, ['examples/recipes']],

@@ -3,10 +3,10 @@ import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
-import { JetstreamCluster } from '../../support/jetstream-cluster.js';
-import { readPage } from '../pages.js';
-import { RunningService } from '../running-service.js';
-import { UserProject } from '../user-project.js';
+import { JetstreamCluster } from '../../support/jetstream-cluster.ts';
+import { readPage } from '../pages.ts';
+import { RunningService } from '../running-service.ts';
+import { UserProject } from '../user-project.ts';
 
 const IDS = ['a', 'b', 'c'];
 

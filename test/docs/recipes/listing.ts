@@ -1,6 +1,6 @@
 import { transformSync } from 'rolldown/utils';
-import { codeBlocks } from '../code-blocks.js';
-import type { Page } from '../pages.js';
+import { codeBlocks } from '../code-blocks.ts';
+import type { Page } from '../pages.ts';
 
 /**
  * Compiles the listing with this mark, which exports one function and imports only types.

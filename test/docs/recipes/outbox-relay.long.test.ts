@@ -7,11 +7,11 @@ import pg from 'pg';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { PostgresServer } from '../../../scripts/harness/postgres-server.mjs';
 import { ensurePostgres } from '../../../scripts/install/ensure-postgres.mjs';
-import { Link } from '../../verification/chaos/link.js';
-import { codeBlocks } from '../code-blocks.js';
-import { readPage } from '../pages.js';
-import { RunningService } from '../running-service.js';
-import { UserProject } from '../user-project.js';
+import { Link } from '../../verification/chaos/link.ts';
+import { codeBlocks } from '../code-blocks.ts';
+import { readPage } from '../pages.ts';
+import { RunningService } from '../running-service.ts';
+import { UserProject } from '../user-project.ts';
 
 const WAIT = { timeout: 30_000, interval: 50 };
 const guide = await readPage('docs/guide/recipes.md');

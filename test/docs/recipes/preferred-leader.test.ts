@@ -1,9 +1,9 @@
 // The listing "A preferred leader" on three real nodes, in simulated time. The preferred node is `a`.
 import { describe, expect, test } from 'vitest';
-import { World } from '../../../src/testing/index.js';
-import { every, MemoryStore } from '../../schedule/stage.js';
-import { readPage } from '../pages.js';
-import { listingOf } from './listing.js';
+import { World } from '../../../src/testing/index.ts';
+import { every, MemoryStore } from '../../schedule/stage.ts';
+import { readPage } from '../pages.ts';
+import { listingOf } from './listing.ts';
 
 const page = await readPage('docs/guide/recipes.md');
 const MARK = 'runs: preferred leader';

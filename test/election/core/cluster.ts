@@ -1,30 +1,30 @@
-import type { Instant } from '../../../src/base/instants.js';
-import type { Message, Term } from '../../../src/base/messages.js';
-import { parseNodeId } from '../../../src/base/names.js';
-import { type Effect, receiverOf, type Sending } from '../../../src/election/core/effects.js';
-import { Elector, type ElectorOptions } from '../../../src/election/core/elector.js';
-import type { Input } from '../../../src/election/core/inputs.js';
-import { type Cluster as ClusterOption, type ElectionOptions, settle } from '../../../src/election/core/options.js';
-import { Timeline } from '../../verification/simulation/cores/timeline.js';
-import { drawing, incarnationOf, type MakeElector } from './electors.js';
-import { Transcript } from './transcript.js';
-import { Disk, type Stored } from './world/disk.js';
+import type { Instant } from '../../../src/base/instants.ts';
+import type { Message, Term } from '../../../src/base/messages.ts';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { type Effect, receiverOf, type Sending } from '../../../src/election/core/effects.ts';
+import { Elector, type ElectorOptions } from '../../../src/election/core/elector.ts';
+import type { Input } from '../../../src/election/core/inputs.ts';
+import { type Cluster as ClusterOption, type ElectionOptions, settle } from '../../../src/election/core/options.ts';
+import { Timeline } from '../../verification/simulation/cores/timeline.ts';
+import { drawing, incarnationOf, type MakeElector } from './electors.ts';
+import { Transcript } from './transcript.ts';
+import { Disk, type Stored } from './world/disk.ts';
 
 export interface NodeOptions extends Partial<Omit<ElectionOptions, 'cluster'>> {
-  /** Its own list of voters. Default: that of the cluster. */
+  /** This node's own voter list. Default: that of the cluster. */
   readonly voters?: readonly string[];
-  /** The content of its log. Default: term 1 and no vote. */
+  /** The contents of its vote file. Default: term 1 and no vote. */
   readonly term?: Term;
   readonly votedFor?: string;
   readonly isNew?: boolean;
   /**
-   * The number that its generator always gives, or a function that gives the next one. A node with smaller numbers asks
-   * earlier and more often.
+   * The number that its random generator always returns, or a function that returns the next one. A node with smaller
+   * numbers sends its requests earlier and more often.
    */
   readonly draw?: number | (() => number);
   /** The time that each write of term and vote takes, in milliseconds. Default 0. */
   readonly writeMs?: number;
-  /** The application's answer to each message (rule 13). Default: true. */
+  /** The result of the application's `grantVote` hook for each message (rule 13). Default: true. */
   readonly grantVote?: (message: Message) => boolean;
   readonly make?: MakeElector;
 }
@@ -32,9 +32,9 @@ export interface NodeOptions extends Partial<Omit<ElectionOptions, 'cluster'>> {
 export interface ClusterOptions {
   /** The nodes by name. An empty object is a node with the defaults. */
   readonly nodes: Readonly<Record<string, NodeOptions>>;
-  /** By default all nodes that are no observers, by name. */
+  /** Default: a voter list of all nodes that are not observers. */
   readonly cluster?: ClusterOption;
-  /** Options of all nodes that have none of their own. */
+  /** Options for all nodes. A node's own options override them. */
   readonly all?: NodeOptions;
 }
 
@@ -52,12 +52,12 @@ interface Member {
 }
 
 /**
- * Electors on a network that takes a millisecond for every message, with clocks that agree: nothing is left to chance,
- * so that a story can be told. Everyone is started at 0 unless told otherwise.
+ * Electors with synchronized clocks, on a network that delivers every message in 1 ms. Runs are deterministic, so tests
+ * can assert their transcripts. Nodes start at time 0 unless a test starts them later.
  */
 export class Cluster {
   readonly transcript: Transcript;
-  /** Two or more at one instant, whenever that was; the harm that most protections prevent. */
+  /** Every instant at which two or more nodes led. Most protections exist to prevent this. */
   readonly overlaps: string[] = [];
   readonly #timeline = new Timeline();
   readonly #members = new Map<string, Member>();
@@ -76,14 +76,14 @@ export class Cluster {
     });
   }
 
-  // ---------------------------------------------------------------- what happens
+  // ---------------------------------------------------------------- actions
 
   startAll(): this {
     for (const id of this.#members.keys()) this.start(id);
     return this;
   }
 
-  /** Starts a process; its log is what it was, unless `changes` say that it is new. */
+  /** Starts a process. It keeps its vote file, unless `changes` sets `isNew`. */
   start(id: string, changes: NodeOptions = {}): this {
     const member = this.#member(id);
     member.options = { ...member.options, ...changes };
@@ -149,7 +149,7 @@ export class Cluster {
     return this;
   }
 
-  /** From now on a message takes so long in one direction of a link. */
+  /** Sets the latency of one direction of a link. */
   delay(from: string, to: string, delayMs: number): this {
     this.#delays.set(`${from}>${to}`, delayMs);
     return this;
@@ -170,15 +170,15 @@ export class Cluster {
     return this;
   }
 
-  // ---------------------------------------------------------------- what there is
+  // ---------------------------------------------------------------- queries
 
-  /** The nodes that would answer now that they lead. */
+  /** The nodes whose `isLeader()` is currently true. */
   get leaders(): string[] {
     const instant = this.#instant();
     return [...this.#members.values()].filter(({ elector }) => elector?.isLeader(instant)).map(({ id }) => id);
   }
 
-  /** The number of messages that this node has sent. Each receiver counts. */
+  /** The number of messages that this node has sent. A broadcast counts once per receiver. */
   sentBy(id: string): number {
     return this.#member(id).sent;
   }
@@ -195,7 +195,7 @@ export class Cluster {
     return member;
   }
 
-  // ---------------------------------------------------------------- how it happens
+  // ---------------------------------------------------------------- internals
 
   #instant(): Instant {
     const { nowMs } = this.#timeline;

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import type { GraftErrorCode } from '../../../src/base/errors.js';
-import type { Instant } from '../../../src/base/instants.js';
-import { leaseDurationMs } from '../../../src/base/lease.js';
+import type { GraftErrorCode } from '../../../src/base/errors.ts';
+import type { Instant } from '../../../src/base/instants.ts';
+import { leaseDurationMs } from '../../../src/base/lease.ts';
 import type {
   Heartbeat,
   HeartbeatResponse,
@@ -12,18 +12,18 @@ import type {
   TimeoutNow,
   VoteRequest,
   VoteResponse,
-} from '../../../src/base/messages.js';
-import { parseNodeId } from '../../../src/base/names.js';
-import type { Rng } from '../../../src/base/random.js';
-import type { ChangeReason, State } from '../../../src/base/states.js';
-import type { Effect, Outcome } from '../../../src/election/core/effects.js';
-import { Elector, type ElectorOptions } from '../../../src/election/core/elector.js';
-import type { Input, InputContext } from '../../../src/election/core/inputs.js';
-import { type Cluster, type ElectionOptions, settle } from '../../../src/election/core/options.js';
+} from '../../../src/base/messages.ts';
+import { parseNodeId } from '../../../src/base/names.ts';
+import type { Rng } from '../../../src/base/random.ts';
+import type { ChangeReason, State } from '../../../src/base/states.ts';
+import type { Effect, Outcome } from '../../../src/election/core/effects.ts';
+import { Elector, type ElectorOptions } from '../../../src/election/core/elector.ts';
+import type { Input, InputContext } from '../../../src/election/core/inputs.ts';
+import { type Cluster, type ElectionOptions, settle } from '../../../src/election/core/options.ts';
 
 /** The lease of the default timings: a little more than 452 ms. */
 export const LEASE_MS = leaseDurationMs(500, 0.05);
-/** The wall time at which the monotonic clock stands at 0. */
+/** The wall time at which the monotonic clock reads 0. */
 const WALL_ORIGIN_MS = 1_700_000_000_000;
 
 export type MakeElector = (start: ElectorOptions) => Elector;
@@ -33,20 +33,23 @@ export interface SubjectOptions extends Partial<Omit<ElectionOptions, 'cluster'>
   readonly id?: string;
   /** Default: the voters a, b and c by name. */
   readonly cluster?: Cluster;
-  /** The content of the log. Default: term 4, no vote, and not new. */
+  /** The contents of the vote file. Default: term 4, no vote, and not new. */
   readonly term?: Term;
   readonly votedFor?: string;
   readonly isNew?: boolean;
-  /** Default: the log was written with the same timings. */
+  /** Default: the vote file was written with the same timings. */
   readonly storedGrantMs?: number;
   readonly incarnation?: number;
-  /** All that the generator ever draws, or what it draws next; by default 0, which gives the shortest of all waits. */
+  /**
+   * The number that the random generator always returns, or a function that returns the next one. Default 0, which
+   * gives the shortest waits.
+   */
   readonly draw?: number | (() => number);
   /** By default the real class. */
   readonly make?: MakeElector;
 }
 
-/** One elector under test and the clock that it is shown. With default options: the voter a of a, b and c. */
+/** An elector under test, with a manual clock. By default it is voter a in a cluster of a, b and c. */
 export class Subject {
   readonly elector: Elector;
   nextDeadlineMs = Number.POSITIVE_INFINITY;
@@ -56,7 +59,7 @@ export class Subject {
   #wallAheadMs = 0;
   /** True if a write lasts until {@link writes} is called. Otherwise it ends before the next input. */
   isSlow = false;
-  /** The write that is under way; 0 for none. */
+  /** The number of the pending write, or 0 if there is none. */
   writing = 0;
 
   constructor(options: SubjectOptions = {}) {
@@ -91,7 +94,7 @@ export class Subject {
     return this;
   }
 
-  /** The machine sleeps: wall time goes on, the monotonic clock does not. */
+  /** Suspends the machine: wall time advances, and the monotonic clock does not. */
   suspended(forMs: number): this {
     this.#wallAheadMs += forMs;
     return this;
@@ -109,7 +112,7 @@ export class Subject {
     return this.#take({ ...this.instant, kind: 'deadline' });
   }
 
-  /** Wakes at each deadline up to `nowMs`, in order; returns all that was owed meanwhile. */
+  /** Fires each deadline up to `nowMs`, in order, and returns all their effects. */
   wakesUntil(nowMs: number): Effect[] {
     const effects: Effect[] = this.isSlow ? [] : [...this.writes()];
     for (let wakes = 0; this.nextDeadlineMs <= nowMs; wakes++) {
@@ -121,7 +124,7 @@ export class Subject {
     return effects;
   }
 
-  /** Tells whether there is a voter to hand leadership to. */
+  /** Whether there is a voter to transfer leadership to. */
   mayHandOver(to?: string): boolean {
     return this.elector.mayHandOver(to === undefined ? undefined : parseNodeId(to));
   }
@@ -131,7 +134,7 @@ export class Subject {
     return this.#take({ ...this.instant, kind: 'persistFailed' });
   }
 
-  /** The write that is under way ends. */
+  /** Completes the pending write. */
   writes(): readonly Effect[] {
     const write = this.writing;
     this.writing = 0;
@@ -142,7 +145,7 @@ export class Subject {
     return this.#take({ ...this.instant, kind: 'campaign' });
   }
 
-  /** The transport says that the process `id` is gone. */
+  /** Delivers the transport's hint that the process `id` is gone. */
   isToldGone(id: string): readonly Effect[] {
     return this.#take({ ...this.instant, kind: 'peerGone', id: parseNodeId(id) });
   }
@@ -155,7 +158,7 @@ export class Subject {
     return this.#take({ ...this.instant, kind: 'stepDown' });
   }
 
-  /** The application can do a leader's work from now on, or cannot. */
+  /** Sets whether the application can do a leader's work. */
   becomes({ canLead }: { readonly canLead: boolean }): readonly Effect[] {
     return this.#take({ ...this.instant, kind: 'canLead', canLead });
   }
@@ -173,7 +176,10 @@ export class Subject {
   }
 }
 
-/** Has been started at 0 and has said that its id is in use; an old log's wait lasts until 500. */
+/**
+ * A node that has started at 0 and sent its duplicate-id probe. With an existing vote file, its startup wait ends at
+ * 500.
+ */
 export function started(options: SubjectOptions = {}): Subject {
   const subject = new Subject(options);
   subject.start();
@@ -182,8 +188,8 @@ export function started(options: SubjectOptions = {}): Subject {
 }
 
 /**
- * At 500, the wait after its start just over, it hears the second heartbeat of `leader` in term 5. So it refuses
- * until 1000, and its election timeout ends at 1100; at 1000 if it was named the heir.
+ * A follower that receives the second heartbeat of `leader` in term 5 at 500, just as its startup wait ends. It rejects
+ * votes until 1000. Its election timeout ends at 1100, or at 1000 if it is the designated successor.
  */
 export function follower({ leader = 'b', heir, ...options }: SubjectOptions & FollowerOptions = {}): Subject {
   const subject = started(options);
@@ -198,28 +204,31 @@ export interface FollowerOptions {
   readonly heir?: string | undefined;
 }
 
-/** In term 4, at 500, free to vote; has been asking about term 5 since 100, in round 1, and nobody has answered. */
+/**
+ * A pre-candidate in term 4 at 500, free to vote. It has been requesting pre-votes for term 5 since 100, in round 1,
+ * without a response.
+ */
 export function preCandidate(options: SubjectOptions = {}): Subject {
   const subject = started(options);
   subject.wakesUntil(500);
   return subject;
 }
 
-/** Of term 5, at 500, in round 2; it has its own vote alone, and its candidacy ends at 952.4. */
+/** A candidate of term 5 at 500, in round 2. It has only its own vote, and its candidacy ends at 952.4. */
 export function candidate(options: SubjectOptions = {}): Subject {
   const subject = preCandidate(options);
   subject.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }));
   return subject;
 }
 
-/** Has won term 5 with b's vote at 500 and sent the first heartbeat, which nobody has answered. */
+/** A node that has won term 5 with b's vote at 500, and sent its first heartbeat. Nobody has acknowledged it yet. */
 export function elected(options: SubjectOptions = {}): Subject {
   const subject = candidate(options);
   subject.hears(voteGrant({ term: 5, voter: 'b', round: 2 }));
   return subject;
 }
 
-/** Leads term 5, at 500, by b's answer to the first heartbeat: its lease ends at 500 + LEASE_MS. */
+/** The leader of term 5 at 500. b has acknowledged its first heartbeat, so its lease ends at 500 + LEASE_MS. */
 export function leader(options: SubjectOptions = {}): Subject {
   const subject = elected(options);
   subject.hears(heartbeatResponse({ term: 5, voter: 'b', round: 1 }));
@@ -241,12 +250,12 @@ export function voteRequest(fields: {
   readonly standBy?: boolean;
   readonly incarnation?: number;
 }): VoteRequest {
-  const { term, candidate: asker = 'b', round = 7, transferTerm = 0, standBy = false } = fields;
-  const { incarnation = incarnationOf(asker) } = fields;
+  const { term, candidate: candidateId = 'b', round = 7, transferTerm = 0, standBy = false } = fields;
+  const { incarnation = incarnationOf(candidateId) } = fields;
   return {
     kind: 'voteRequest',
     term,
-    candidate: parseNodeId(asker),
+    candidate: parseNodeId(candidateId),
     position: undefined,
     transferTerm,
     standBy,
@@ -261,8 +270,8 @@ export function preVoteRequest(fields: {
   readonly round?: number;
   readonly incarnation?: number;
 }): PreVoteRequest {
-  const { term, candidate: asker = 'b', round = 7, incarnation = incarnationOf(asker) } = fields;
-  return { kind: 'preVoteRequest', term, candidate: parseNodeId(asker), position: undefined, incarnation, round };
+  const { term, candidate: candidateId = 'b', round = 7, incarnation = incarnationOf(candidateId) } = fields;
+  return { kind: 'preVoteRequest', term, candidate: parseNodeId(candidateId), position: undefined, incarnation, round };
 }
 
 export interface AnswerFields {
@@ -277,22 +286,25 @@ export interface AnswerFields {
 }
 
 export function voteGrant(fields: AnswerFields): VoteResponse {
-  return answer(fields, { preVote: false, granted: true });
+  return voteResponse(fields, { preVote: false, granted: true });
 }
 
 export function voteRefusal(fields: AnswerFields): VoteResponse {
-  return answer(fields, { preVote: false, granted: false });
+  return voteResponse(fields, { preVote: false, granted: false });
 }
 
 export function preVoteGrant(fields: AnswerFields): VoteResponse {
-  return answer(fields, { preVote: true, granted: true });
+  return voteResponse(fields, { preVote: true, granted: true });
 }
 
 export function preVoteRefusal(fields: AnswerFields): VoteResponse {
-  return answer(fields, { preVote: true, granted: false });
+  return voteResponse(fields, { preVote: true, granted: false });
 }
 
-function answer(fields: AnswerFields, verdict: { readonly preVote: boolean; readonly granted: boolean }): VoteResponse {
+function voteResponse(
+  fields: AnswerFields,
+  verdict: { readonly preVote: boolean; readonly granted: boolean },
+): VoteResponse {
   const { term, voter = 'a', round = 7, retryAfterMs = 0, leastTerm = 0, standsBy = false } = fields;
   const { incarnation = incarnationOf(voter) } = fields;
   return {
@@ -309,13 +321,13 @@ function answer(fields: AnswerFields, verdict: { readonly preVote: boolean; read
   };
 }
 
-/** The answer of a plain Go graft peer. */
+/** The vote response of a plain Go graft peer, which does not name its voter. */
 export function anonymousAnswer({ term, granted }: { readonly term: Term; readonly granted: boolean }): VoteResponse {
   const nothing = { voter: undefined, incarnation: 0, round: 0, retryAfterMs: 0, leastTerm: 0 };
   return { kind: 'voteResponse', preVote: false, term, granted, standsBy: false, ...nothing };
 }
 
-/** A presence (rule 4, identity): `speaker` is alive and has heard of `heard`. */
+/** A presence message (rule 4, identity): incarnation `speaker` is alive, and echoes incarnation `heard`. */
 export function wordToOwnId(fields: {
   readonly term: Term;
   readonly speaker: number;
@@ -375,7 +387,7 @@ export function change(from: State, to: State, term: Term, reason: ChangeReason)
   return { kind: 'stateChange', from, to, term, reason };
 }
 
-/** The leader became known, or, without one, unknown. */
+/** A change of the known leader. `undefined` means that none is known. */
 export function leaderKnown(name: string | undefined, term: Term): Effect {
   return { kind: 'leaderChange', leader: name === undefined ? undefined : parseNodeId(name), term };
 }
@@ -388,5 +400,5 @@ export function drawing(draw: number | (() => number)): Rng {
   return { next: typeof draw === 'number' ? () => draw : draw };
 }
 
-/** The end of a report about a sender that is not listened to. */
+/** The end of the report about a sender whose messages are ignored. */
 export const NOT_LISTENED_TO = "its messages are ignored. Another service may use this cluster's name";

@@ -1,16 +1,16 @@
-// The core's duties to its runtime (effects.ts, inputs.ts) and to itself, for any inputs in any order, on every kind of
-// node. fast-check draws the inputs, and shrinks those that fail.
+// The core's contract with its runtime (effects.ts, inputs.ts) and its own invariants, for any inputs in any order, on
+// every kind of node. fast-check generates the inputs, and shrinks those that fail.
 
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Message } from '../../../src/base/messages.js';
-import { parseNodeId } from '../../../src/base/names.js';
-import type { State } from '../../../src/base/states.js';
-import type { Effect } from '../../../src/election/core/effects.js';
-import type { ElectionState } from '../../../src/election/core/election-state.js';
-import { ELECTOR_PARTS, Elector, type ElectorOptions } from '../../../src/election/core/elector.js';
-import { rounds } from '../../support/rounds.js';
+import type { Message } from '../../../src/base/messages.ts';
+import { parseNodeId } from '../../../src/base/names.ts';
+import type { State } from '../../../src/base/states.ts';
+import type { Effect } from '../../../src/election/core/effects.ts';
+import type { ElectionState } from '../../../src/election/core/election-state.ts';
+import { ELECTOR_PARTS, Elector, type ElectorOptions } from '../../../src/election/core/elector.ts';
+import { rounds } from '../../support/rounds.ts';
 import {
   candidate,
   follower,
@@ -23,13 +23,13 @@ import {
   type SubjectOptions,
   timeoutNow,
   wordToOwnId,
-} from './electors.js';
+} from './electors.ts';
 
 const LAST = Number.MAX_SAFE_INTEGER;
 const IDS = ['a', 'b', 'c', 'x'].map((id) => parseNodeId(id));
 
 const id = fc.constantFrom(...IDS);
-/** Mostly near the node's own, sometimes at the ends. */
+/** Mostly near the node's own term, and sometimes at the limits. */
 const term = fc.oneof(
   { weight: 20, arbitrary: fc.integer({ min: 3, max: 9 }) },
   { weight: 1, arbitrary: fc.constantFrom(0, LAST - 1, LAST) },
@@ -38,7 +38,7 @@ const round = fc.oneof(
   { weight: 20, arbitrary: fc.integer({ min: 0, max: 6 }) },
   { weight: 1, arbitrary: fc.constant(LAST) },
 );
-/** The node's own among them, and a plain graft peer's. */
+/** Includes the node's own incarnation, and that of a plain graft peer. */
 const incarnation = fc.constantFrom(1001, 1002, 1003, 2001, 0);
 const position = fc.constant(undefined);
 
@@ -88,10 +88,11 @@ const message: fc.Arbitrary<Message> = fc.oneof(
 
 type Step =
   | { readonly what: 'message'; readonly message: Message; readonly grantVote: boolean }
-  /** A grant of what the node asked last, so that elections are won too. */
+  /** A positive response to the node's last request, so that some elections are won. */
   | { readonly what: 'answer'; readonly voter: 'b' | 'c' }
   /**
-   * Random ids and terms hardly ever hit these: a leader of this very term, its TimeoutNow, a second owner of the id.
+   * Cases that random ids and terms rarely produce: a heartbeat of the current term, its TimeoutNow, and a duplicate
+   * id.
    */
   | { readonly what: 'leader' | 'leader asks' | 'duplicate'; readonly round: number }
   | { readonly what: 'next deadline' }
@@ -121,7 +122,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
     arbitrary: fc.record({ what: fc.constant('transfer' as const), to: fc.constantFrom('b', 'c', undefined) }),
   },
 );
-/** A step, whether the write that it asks for fails, and whether it lasts until a later step. */
+/** A step, whether its write fails, and whether that write stays pending until a later step. */
 const move = fc.tuple(
   step,
   fc.nat(9).map((luck) => luck === 0),
@@ -129,26 +130,26 @@ const move = fc.tuple(
 );
 const moves = fc.array(move, { minLength: 1, maxLength: 80 });
 
-/** Events that all nodes of this file together must have seen. A property of idle nodes would prove nothing. */
+/** The state changes seen across all tests in this file. A property that holds for idle nodes would prove nothing. */
 const happened = new Set<string>();
 
 const NODES: readonly [string, (draw: number) => Subject][] = [
   ['a voter of three', (draw) => new Subject({ draw })],
-  ['a voter of a cluster known by its size', (draw) => new Subject({ draw, cluster: { name: 'test', size: 2 } })],
+  ['a voter of a cluster with only a size', (draw) => new Subject({ draw, cluster: { name: 'test', size: 2 } })],
   ['a cluster of one', (draw) => new Subject({ draw, cluster: { name: 'test', voters: ['a'] } })],
   ['a cluster of size one', (draw) => new Subject({ draw, cluster: { name: 'test', size: 1 } })],
-  ['a new log', (draw) => new Subject({ draw, isNew: true, term: 0 })],
+  ['a voter with a new vote file', (draw) => new Subject({ draw, isNew: true, term: 0 })],
   ['a witness', (draw) => new Subject({ draw, priority: 0 })],
   ['a voter without pre-vote', (draw) => new Subject({ draw, preVote: false })],
   ['a voter in interop mode', (draw) => new Subject({ draw, interop: true, cluster: { name: 'test', size: 3 } })],
   ['an observer', (draw) => new Subject({ draw, id: 'o', observer: true })],
-  ['a voter at the end of terms', (draw) => new Subject({ draw, term: LAST - 1 })],
+  ['a voter near the maximum term', (draw) => new Subject({ draw, term: LAST - 1 })],
   ['a leader', (draw) => drawingLater(draw, leader)],
   ['a candidate', (draw) => drawingLater(draw, candidate)],
   ['a follower', (draw) => drawingLater(draw, follower)],
 ];
 
-/** A node that has come to be what it is by the shortest waits, and draws `draw` from then on. */
+/** A node that reaches its state with the shortest waits. From then on, its random generator returns `draw`. */
 function drawingLater(draw: number, make: (options: SubjectOptions) => Subject): Subject {
   let drawn = 0;
   const subject = make({ draw: () => drawn });
@@ -156,8 +157,8 @@ function drawingLater(draw: number, make: (options: SubjectOptions) => Subject):
   return subject;
 }
 
-/** Remembers the effects of a node, and asserts what must hold after every outcome. */
-class Books {
+/** Tracks a node's effects, and asserts what must hold after every input. */
+class Checker {
   readonly subject: Subject;
   #term: number;
   #state: State;
@@ -172,25 +173,25 @@ class Books {
     this.#leads = state === 'LEADER';
   }
 
-  /** The answer that `voter` would give to what was asked last. */
+  /** A positive response from `voter` to the node's last broadcast. */
   answerOf(voter: string): Message | undefined {
-    const asked = this.#asked;
+    const request = this.#asked;
     const from = parseNodeId(voter);
     const incarnation = voter === 'b' ? 1002 : 1003;
-    if (asked?.kind === 'heartbeat') {
+    if (request?.kind === 'heartbeat') {
       return {
         kind: 'heartbeatResponse',
-        term: asked.term,
+        term: request.term,
         voter: from,
-        round: asked.round,
+        round: request.round,
         incarnation,
         priority: 1,
         newLog: false,
       };
     }
-    if (asked?.kind !== 'voteRequest' && asked?.kind !== 'preVoteRequest') return undefined;
-    const { term: of, round: in_ } = asked;
-    const preVote = asked.kind === 'preVoteRequest';
+    if (request?.kind !== 'voteRequest' && request?.kind !== 'preVoteRequest') return undefined;
+    const { term: of, round: in_ } = request;
+    const preVote = request.kind === 'preVoteRequest';
     return {
       kind: 'voteResponse',
       preVote,
@@ -231,7 +232,7 @@ class Books {
     return { persists: effects.some(({ kind }) => kind === 'persist') };
   }
 
-  /** Everything that is said while a write is under way waits for it, or for a newer one. */
+  /** A message that is sent during a pending write must wait for that write, or for a newer one. */
   #checkWaits(effects: readonly Effect[]): void {
     const pending = this.subject.writing;
     for (const effect of effects) {
@@ -241,10 +242,10 @@ class Books {
   }
 
   #checkOrder(effects: readonly Effect[]): void {
-    const owed = effects.map(placeInOrder);
+    const places = effects.map(placeInOrder);
     assert.deepEqual(
-      owed,
-      [...owed].sort((one, other) => one - other),
+      places,
+      [...places].sort((one, other) => one - other),
       'the owed order',
     );
     const gains = effects.some((effect) => effect.kind === 'stateChange' && effect.to === 'LEADER');
@@ -270,19 +271,19 @@ function placeInOrder(effect: Effect): number {
   }
 }
 
-/** Takes one step at the subject's present time; the time of the next. */
+/** Performs one step at the subject's current time. Returns its effects, and the time of the next step. */
 function take(
-  books: Books,
+  checker: Checker,
   nowMs: number,
   next: Step,
 ): { readonly effects: readonly Effect[]; readonly nowMs: number } {
-  const { subject } = books;
+  const { subject } = checker;
   const { term } = subject.elector;
   switch (next.what) {
     case 'message':
       return { effects: subject.hears(next.message, { grantVote: next.grantVote }), nowMs };
     case 'answer': {
-      const answer = books.answerOf(next.voter);
+      const answer = checker.answerOf(next.voter);
       return { effects: answer === undefined ? [] : subject.hears(answer), nowMs };
     }
     case 'leader':
@@ -314,27 +315,27 @@ function take(
 }
 
 describe.each(NODES)('%s', (_name, make) => {
-  test('never throws, keeps terms, order and alternation, and never wakes itself for ever at one instant', async () => {
+  test('no input makes a node throw, lower its term, misorder effects or state changes, or spin on a deadline', async () => {
     await fc.assert(
       fc.property(moves, fc.double({ min: 0, max: 0.999, noNaN: true }), (given, draw) => {
         const subject = make(draw);
-        const books = new Books(subject);
+        const checker = new Checker(subject);
         let { nowMs } = subject.instant;
-        if (nowMs === 0) books.check(subject.start());
+        if (nowMs === 0) checker.check(subject.start());
         subject.isSlow = true;
         for (const [next, writeFails, isLate] of given) {
-          const { effects, nowMs: later } = take(books, nowMs, next);
+          const { effects, nowMs: later } = take(checker, nowMs, next);
           nowMs = later;
-          if (books.check(effects).persists && writeFails) books.check(subject.persistFails());
-          else if (!isLate) books.check(subject.writes());
-          // Deadlines that are due are soon handled: after few inputs none is due any more.
+          if (checker.check(effects).persists && writeFails) checker.check(subject.persistFails());
+          else if (!isLate) checker.check(subject.writes());
+          // Handling the deadlines that are due must leave none due after a few inputs.
           let wakes = 0;
           for (; subject.nextDeadlineMs <= nowMs; wakes++) {
             expect(wakes, 'endless deadlines at one instant').toBeLessThan(5);
-            books.check(subject.wakes());
+            checker.check(subject.wakes());
           }
         }
-        books.check(subject.closes());
+        checker.check(subject.closes());
         expect(subject.nextDeadlineMs).toBe(Number.POSITIVE_INFINITY);
       }),
       { numRuns: rounds({ quick: 40, all: 200 }), seed: 1 },
@@ -342,7 +343,7 @@ describe.each(NODES)('%s', (_name, make) => {
   });
 });
 
-test('none of that was idle', () => {
+test('the random inputs cover winning an election, a transfer and eight reasons for stepping down', () => {
   expect([...happened]).toEqual(
     expect.arrayContaining([
       'LEADER won',
@@ -360,7 +361,7 @@ test('none of that was idle', () => {
 });
 
 describe('a flood of hostile ids', () => {
-  /** The state of each elector that is made here. */
+  /** The internal state of each elector that `make` creates. */
   const states = new WeakMap<Elector, ElectionState>();
   const make = (start: ElectorOptions): Elector => {
     let seen: ElectionState | undefined;
@@ -375,32 +376,33 @@ describe('a flood of hostile ids', () => {
   const MANY = 5_000;
   const options = { cluster: { name: 'test', size: 3 }, make };
 
-  /** The number of voters that a leader and a candidate remember. */
-  function remembers({ elector }: Subject): number {
+  /** The number of voters that a leader or candidate keeps track of. */
+  function trackedVoters({ elector }: Subject): number {
     const state = states.get(elector);
     if (state === undefined) throw new Error('an elector that was made elsewhere');
     return (state.leaderState?.peers.length ?? 0) + (state.candidacy?.tally.grants ?? 0);
   }
 
-  test('grows no memory of a leader', () => {
-    const chief = leader(options);
-    // One at a time, each silent before the next: never too many, so it leads on.
+  test('a leader tracks a bounded number of voters during a flood of ids', () => {
+    const node = leader(options);
+    // Each voter responds once, at an instant of its own, so there is no surplus of voters to end the leadership.
     for (let one = 0; one < MANY; one++) {
-      chief.hears(heartbeatResponse({ term: 5, voter: `x${one}`, round: 1, incarnation: 7 }));
-      if (chief.elector.state !== 'LEADER') break;
+      node.at(node.instant.nowMs + 0.01);
+      node.hears(heartbeatResponse({ term: 5, voter: `x${one}`, round: 1, incarnation: 7 }));
     }
-    expect(remembers(chief)).toBeLessThanOrEqual(2 * 3 + 9);
+    expect(node.elector.state).toBe('LEADER');
+    expect(trackedVoters(node)).toBeLessThanOrEqual(2 * 3 + 9);
   });
 
-  test('grows no memory of a pre-candidate, and no report', () => {
-    const asker = preCandidate(options);
+  test('a pre-candidate tracks a bounded number of voters during a flood of ids, and reports once, briefly', () => {
+    const node = preCandidate(options);
     const texts: string[] = [];
     for (let one = 0; one < MANY; one++) {
       const voter = `x${one}`.padEnd(128, 'x');
-      const effects = asker.hears(preVoteGrant({ term: 5, voter, round: 1, incarnation: 7 }));
+      const effects = node.hears(preVoteGrant({ term: 5, voter, round: 1, incarnation: 7 }));
       for (const effect of effects) if (effect.kind === 'report') texts.push(effect.text);
     }
-    expect(remembers(asker)).toBeLessThanOrEqual(3);
+    expect(trackedVoters(node)).toBeLessThanOrEqual(3);
     expect(texts.map((text) => text.length < 16 * 140)).toEqual([true]);
   });
 });

@@ -1,10 +1,9 @@
-import type { Message } from '../../../src/base/messages.js';
-import type { StateChangeEffect } from '../../../src/election/core/effects.js';
+import type { Message } from '../../../src/base/messages.ts';
+import type { StateChangeEffect } from '../../../src/election/core/effects.ts';
 
 /**
- * Writes down the events in a cluster as facts of the protocol, so that a stranger can follow. A message that a node
- * repeats unchanged is written once until the node's state changes. Heartbeats and their answers are written once a
- * term.
+ * Records a cluster's protocol events as readable text. A message that a node repeats unchanged is recorded once until
+ * the node's state changes. Heartbeats and their responses are recorded once per term.
  */
 export class Transcript {
   readonly #nowMs: () => number;
@@ -16,14 +15,14 @@ export class Transcript {
     this.#nowMs = nowMs;
   }
 
-  /** All that was told since the last call. */
+  /** Returns the lines recorded since the last call. */
   take(): string {
     const text = this.#lines.join('\n');
     this.#lines = [];
     return text;
   }
 
-  /** Something that was done to the cluster. */
+  /** Records an action of the test, or a node's report. */
   tell(fact: string): void {
     this.#said.clear();
     this.#write(`-- ${fact}`);
@@ -39,17 +38,17 @@ export class Transcript {
     const lost = receivers.filter((id) => !reached.includes(id));
     const cut = lost.length === 0 ? '' : ` [cut: ${lost.join(' ')}]`;
     const line = `${from} -> ${receivers.join(' ')}: ${inWords(message)}${cut}`;
-    const told =
+    const recorded =
       message.kind === 'heartbeat' || message.kind === 'heartbeatResponse' ? this.#beats : this.#saidBy(from);
-    if (told.has(line)) return;
-    told.add(line);
+    if (recorded.has(line)) return;
+    recorded.add(line);
     this.#write(line);
   }
 
   #saidBy(id: string): Set<string> {
-    const said = this.#said.get(id) ?? new Set();
-    this.#said.set(id, said);
-    return said;
+    const sent = this.#said.get(id) ?? new Set();
+    this.#said.set(id, sent);
+    return sent;
   }
 
   #write(line: string): void {

@@ -1,8 +1,8 @@
 // A node without a leader soon logs which voters it is waiting for, long before it reports NO_LEADER.
 import { expect, test } from 'vitest';
-import { ReplicatedMap } from '../../../src/replica/index.js';
-import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { Sim } from './sim.js';
+import { ReplicatedMap } from '../../../src/replica/index.ts';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.ts';
+import { Sim } from './sim.ts';
 
 function recordWaiting() {
   const lines: string[] = [];
@@ -11,7 +11,7 @@ function recordWaiting() {
   return { lines, logger: { debug: ignore, info, warn: ignore, error: ignore } };
 }
 
-test('two voters of five name the other three once, and report no error before 30 s', async () => {
+test('with two of five voters up, a node logs the three missing ones once, and reports no error before 30 s', async () => {
   const sim = new Sim(['a', 'b', 'c', 'd', 'e']);
   const { lines, logger } = recordWaiting();
   const { told } = await sim.start('a', { logger });
@@ -38,7 +38,7 @@ test.each(['default', 'relaxed'])(
   },
 );
 
-test('two of three founding replicas name only the third', async () => {
+test('two of three founding replicas each log that they are waiting for the third', async () => {
   const sim = new Sim();
   const { lines, logger } = recordWaiting();
   const maps = [];

@@ -1,19 +1,21 @@
-// One node; the parent process is its network: node blocking-node.mjs <directory of compiled src> <id> <priority>
-// <clock> Clock `hasty` acts on an overdue timer at once; `tickless` cannot tell that it is late. To the parent: {
-// frame, to? }, { kind: 'change', from, to }, { kind: 'started', leader }, { kind: 'blocked', wasLeader, isLeader,
-// state }, { kind: 'error', code, text }, { kind: 'measured', blockedMs, reports, delayMs }. From it: { frame }, {
-// block: milliseconds }, { measure: milliseconds }.
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
+// Runs one node. The parent process is its network.
+//
+// Usage: node blocking-node.mjs <id> <priority> <clock>
+// The clock `patient` is the system clock, `hasty` acts on an overdue timer before pending input, and `tickless` does
+// not watch the event loop's delay.
+//
+// To the parent: { frame, to? }, { kind: 'change', from, to }, { kind: 'started', leader },
+// { kind: 'blocked', wasLeader, isLeader, state }, { kind: 'error', code, text },
+// { kind: 'measured', blockedMs, reports, delayMs }.
+// From the parent: { frame }, { block: milliseconds }, { measure: milliseconds }.
+import { Node } from '../../../src/election/node/node.ts';
+import { MemoryLog } from '../../../src/election/storage/term-log.ts';
+import { decodeFrame, encodeFrame } from '../../../src/election/wire/codec.ts';
+import { systemClock } from '../../../src/runtime/clock.ts';
 
-const [compiled, id, priority, clock] = process.argv.slice(2);
-const at = (path) => import(pathToFileURL(join(compiled, path)).href);
-const { Node } = await at('election/node/node.js');
-const { systemClock } = await at('runtime/clock.js');
-const { MemoryLog } = await at('election/storage/term-log.js');
-const { decodeFrame, encodeFrame } = await at('election/wire/codec.js');
+const [id, priority, clock] = process.argv.slice(2);
 
-const say = (message) => process.connected && process.send(message);
+const sendToParent = (message) => process.connected && process.send(message);
 const wrap = (message) => Buffer.from(encodeFrame(message)).toString('base64');
 
 let receive = () => undefined;
@@ -21,8 +23,8 @@ const rpc = {
   async init(context) {
     receive = context.receive;
   },
-  broadcast: (message) => say({ frame: wrap(message) }),
-  send: (to, message) => say({ frame: wrap(message), to }),
+  broadcast: (message) => sendToParent({ frame: wrap(message) }),
+  send: (to, message) => sendToParent({ frame: wrap(message), to }),
   close: async () => undefined,
 };
 const hastyClock = {
@@ -46,18 +48,18 @@ function block(ms) {
 
 const reports = () => node.status().errors.EVENT_LOOP_BLOCKED ?? 0;
 
-/** Blocks once what went before has been reported, and tells what was reported of this block alone. */
+/** Waits until earlier delays are reported, blocks the event loop, and sends the reports of this block alone. */
 function measure(ms) {
   setImmediate(() => {
     const before = reports();
     const beganMs = performance.now();
     block(ms);
     const blockedMs = performance.now() - beganMs;
-    // Overdue callbacks run before this timer. Those that they leave for the next turn run before the immediate.
+    // Overdue callbacks run before this timer. Those that they defer run before the immediate.
     setTimeout(() => {
       setImmediate(() => {
         const { eventLoopDelayMs: delayMs } = node.status();
-        say({ kind: 'measured', blockedMs, reports: reports() - before, delayMs });
+        sendToParent({ kind: 'measured', blockedMs, reports: reports() - before, delayMs });
       });
     });
   });
@@ -70,8 +72,8 @@ process.on('message', ({ frame, block: blockMs, measure: measureMs }) => {
   if (blockMs !== undefined) {
     const wasLeader = node.isLeader();
     block(blockMs);
-    // Before any timer or message has its turn.
-    say({ kind: 'blocked', wasLeader, isLeader: node.isLeader(), state: node.state });
+    // Read the state before any timer or message is handled.
+    sendToParent({ kind: 'blocked', wasLeader, isLeader: node.isLeader(), state: node.state });
   }
 });
 
@@ -81,10 +83,10 @@ const node = await Node.start({
   priority: Number(priority),
   rpc,
   handler: {
-    stateChange: ({ from, to }) => say({ kind: 'change', from, to }),
-    asyncError: ({ code, message: text }) => say({ kind: 'error', code, text }),
+    stateChange: ({ from, to }) => sendToParent({ kind: 'change', from, to }),
+    asyncError: ({ code, message: text }) => sendToParent({ kind: 'error', code, text }),
   },
   log: new MemoryLog(),
   clock: clocks[clock],
 });
-node.on('leaderChange', ({ leader }) => leader !== undefined && say({ kind: 'started', leader }));
+node.on('leaderChange', ({ leader }) => leader !== undefined && sendToParent({ kind: 'started', leader }));

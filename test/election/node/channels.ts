@@ -1,8 +1,8 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { onTestFinished } from 'vitest';
-import type { TraceEvents, TraceMessage } from '../../../src/election/node/tracer.js';
+import type { TraceEvents, TraceMessage } from '../../../src/election/node/tracer.ts';
 
-/** Something that was published, with the end of its channel's name. */
+/** A published message, with the name of its channel. */
 export type Published = {
   [Name in keyof TraceEvents]: { readonly channel: Name } & TraceMessage<Name>;
 }[keyof TraceEvents];
@@ -18,7 +18,7 @@ const NAMES = [
   'graft-election:error',
 ] as const satisfies readonly (keyof TraceEvents)[];
 
-/** Subscribes to every channel until the test has finished. @returns what is published, in order. */
+/** Subscribes to every channel until the test has finished. @returns the published messages, in order. */
 export function published(): readonly Published[] {
   const all: Published[] = [];
   for (const channel of NAMES) {

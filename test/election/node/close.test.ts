@@ -1,15 +1,15 @@
-/** Closing hands leadership over (rule 9, leadership transfer) and forgets no vote (rule 1, term and vote). */
+/** Closing transfers leadership (rule 9, leadership transfer) and keeps the vote (rule 1, term and vote). */
 import { describe, expect, test, vi } from 'vitest';
-import { GraftError } from '../../../src/base/errors.js';
-import { MemoryLog } from '../../../src/election/storage/term-log.js';
-import { untilAborted } from '../../../src/runtime/timeouts.js';
-import type { Leadership } from '../../../src/runtime/work/leader-task.js';
-import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { FaultyLog } from './faulty-log.js';
-import { Recorder, Sim } from './sim.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { MemoryLog } from '../../../src/election/storage/term-log.ts';
+import { untilAborted } from '../../../src/runtime/timeouts.ts';
+import type { Leadership } from '../../../src/runtime/work/leader-task.ts';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
+import { FaultyLog } from './faulty-log.ts';
+import { Recorder, Sim } from './sim.ts';
 
 describe('close()', () => {
-  test('of a follower: CLOSED is told once, the state stays CLOSED, no timer is left', async () => {
+  test('a closed follower reports CLOSED once, stays CLOSED, and knows no leader', async () => {
     const sim = new Sim();
     const { followers } = await sim.elect();
     const [follower] = followers;
@@ -27,7 +27,7 @@ describe('close()', () => {
     });
   });
 
-  test('of everybody, leader included, leaves no timer and no frame under way', async () => {
+  test('closing all nodes leaves no timer and no frame in flight', async () => {
     const sim = new Sim();
     await sim.elect();
     await sim.end();
@@ -35,7 +35,7 @@ describe('close()', () => {
     expect({ timers: sim.clock.pendingTimers, frames: sim.network.inFlight }).toEqual({ timers: 0, frames: 0 });
   });
 
-  test('twice, at once and one after the other, is one close', async () => {
+  test('repeated calls of close(), concurrent or not, close the node once', async () => {
     const sim = new Sim(['a']);
     const log = new FaultyLog();
     const { leader } = await sim.elect(() => ({ log }));
@@ -47,7 +47,7 @@ describe('close()', () => {
     expect(leader.told.path.filter((state) => state === 'CLOSED')).toHaveLength(1);
   });
 
-  test('as leader of three hands over: the heir leads within milliseconds, its loss is told before CLOSED', async () => {
+  test('a closing leader steps down before it reports CLOSED, and its designated successor leads within 20 ms', async () => {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     await sim.clock.advance(300);
@@ -61,7 +61,7 @@ describe('close()', () => {
     ]);
   });
 
-  test('control: without a hand-over, when the leader just dies, the next one takes half a second', async () => {
+  test('control: if the leader crashes instead of closing, failover takes more than 350 ms', async () => {
     const sim = new Sim();
     const { leader, heir, other } = await sim.elect();
     await sim.clock.advance(300);
@@ -70,14 +70,14 @@ describe('close()', () => {
     expect(tookMs).toBeGreaterThan(350);
   });
 
-  test('as the only voter waits for nobody', async () => {
+  test('the only voter closes without waiting for a successor', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     expect(await sim.timed(leader.node.close())).toBeLessThan(1);
     expect(leader.told.path.slice(-3)).toEqual(['LEADER', 'FOLLOWER', 'CLOSED']);
   });
 
-  test('as leader whose followers have just died waits electionTimeoutMax for a successor, no longer', async () => {
+  test('a closing leader whose followers have just crashed waits electionTimeoutMaxMs for a successor', async () => {
     const sim = new Sim();
     const { leader, followers } = await sim.elect();
     for (const { node } of followers) sim.crash(node.id);
@@ -86,7 +86,7 @@ describe('close()', () => {
     expect(tookMs).toBeLessThan(1010);
   });
 
-  test('keeps term and vote in the log', async () => {
+  test('close() keeps the term and vote in the log', async () => {
     const sim = new Sim(['a']);
     const log = new MemoryLog();
     const { leader } = await sim.elect(() => ({ log }));
@@ -95,21 +95,22 @@ describe('close()', () => {
     expect(await log.open()).toMatchObject({ term, votedFor: 'a', nodeId: 'a', isNew: false });
   });
 
-  test('tells CLOSED only once the log is free: who hears it may start anew on the same log', async () => {
+  test('CLOSED is reported only after the log is closed', async () => {
     const sim = new Sim(['a']);
     const log = new FaultyLog();
-    const told = new Recorder();
+    const events = new Recorder();
     const openAtClosed: boolean[] = [];
     const handler = {
       stateChange: ({ to }: { readonly to: string }) => void (to === 'CLOSED' && openAtClosed.push(log.isOpen)),
+      asyncError: (error) => events.asyncError(error),
     };
     const { leader } = await sim.elect(() => ({ log, handler }));
     await sim.run(leader.node.close());
     expect(openAtClosed).toEqual([false]);
-    expect(told.errors).toEqual([]);
+    expect(events.errors).toEqual([]);
   });
 
-  test('await using closes at the end of the block', async () => {
+  test('`await using` closes the node at the end of the block', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const { node } = leader;
@@ -122,7 +123,7 @@ describe('close()', () => {
     expect(node.state).toBe('CLOSED');
   });
 
-  test('calls that need an open node are refused with NODE_CLOSED, from the moment close() is called', async () => {
+  test('lead(), transfer() and untilLeader() reject with NODE_CLOSED as soon as close() is called', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const { node } = leader;
@@ -140,7 +141,7 @@ describe('close()', () => {
     expect(node.status()).toMatchObject({ state: 'CLOSED', isLeader: false, leaseLeftMs: 0, vote: 'a' });
   });
 
-  test('ends an untilLeader() that waits, with NODE_CLOSED', async () => {
+  test('close() rejects a pending untilLeader() with NODE_CLOSED', async () => {
     const sim = new Sim();
     const { node } = await sim.start('a');
     const waiting = expect(node.untilLeader()).rejects.toMatchObject({ code: 'NODE_CLOSED' });
@@ -148,7 +149,7 @@ describe('close()', () => {
     await waiting;
   });
 
-  test('during a transfer() under way lets it come to its end', async () => {
+  test('close() lets a pending transfer() run to its own result', async () => {
     const sim = new Sim();
     const { leader, followers } = await sim.elect();
     for (const { node } of followers) sim.crash(node.id);
@@ -161,7 +162,7 @@ describe('close()', () => {
 });
 
 describe('close() while work runs under lead()', () => {
-  test('lets it end first, lease held, and lead() resolves', async () => {
+  test('close() holds the lease until the work has returned, and lead() resolves', async () => {
     const sim = new Sim();
     const { leader, followers } = await sim.elect();
     let finishedAsLeader: boolean | undefined;
@@ -177,7 +178,7 @@ describe('close() while work runs under lead()', () => {
     expect(leader.told.codes).toEqual([]);
   });
 
-  test('a service that exits as soon as lead() has settled cuts no hand-over short: another node leads by then', async () => {
+  test('lead() settles only after a closing leader has handed over, so a service can exit right then', async () => {
     for (const endsBy of ['closing', 'an abort', 'a failure']) {
       const sim = new Sim();
       const { leader, followers } = await sim.elect();
@@ -203,7 +204,7 @@ describe('close() while work runs under lead()', () => {
     }
   });
 
-  test('that never returns ends after drainTimeoutMs, once, reports it, and lead() goes on waiting', async () => {
+  test('if the work never returns, close() reports it and ends after drainTimeoutMs, and lead() stays pending', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect(() => ({ drainTimeoutMs: 300 }));
     let ended = false;
@@ -220,7 +221,7 @@ describe('close() while work runs under lead()', () => {
     expect({ ended, state: leader.node.state }).toEqual({ ended: false, state: 'CLOSED' });
   });
 
-  test('called by the work itself without waiting: the work is let end and everything closes', async () => {
+  test('work can call close() without awaiting it, and the node closes without an error', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const { node } = leader;
@@ -233,7 +234,7 @@ describe('close() while work runs under lead()', () => {
     expect(leader.told.codes).toEqual([]);
   });
 
-  test('awaited by the work itself waits drainTimeoutMs for the work, which waits for it, and no longer', async () => {
+  test('work that awaits close() is blocked for drainTimeoutMs, and WORK_FAILED is reported', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect(() => ({ drainTimeoutMs: 200 }));
     const { node } = leader;
@@ -243,7 +244,7 @@ describe('close() while work runs under lead()', () => {
 });
 
 describe('close() when something fails or hangs', () => {
-  test('the disk hangs in the middle of a vote: closes within two seconds, says so, shows CLOSED and never the vote', async () => {
+  test('if the write of a vote hangs, close() reports it and ends within 2 s, and CLOSED is the only state change', async () => {
     const sim = new Sim();
     const log = new FaultyLog();
     const { node, told } = await sim.start('a', { log });
@@ -262,7 +263,7 @@ describe('close() when something fails or hangs', () => {
     expect(told.path).toEqual([...before, 'CLOSED']);
   });
 
-  test('a write that is only slow is waited for, and the log is released after it', async () => {
+  test('close() waits for a slow write, and then closes the log', async () => {
     const sim = new Sim();
     const log = new FaultyLog();
     const { node, told } = await sim.start('a', { log, drainTimeoutMs: 0 });
@@ -278,7 +279,7 @@ describe('close() when something fails or hangs', () => {
     expect({ isOpen: log.isOpen, codes: told.codes }).toEqual({ isOpen: false, codes: [] });
   });
 
-  test('driver and log reject: both are reported, and close() resolves', async () => {
+  test('if the driver and the log both fail to close, both errors are reported and close() resolves', async () => {
     const sim = new Sim(['a']);
     const log = new FaultyLog();
     log.onClose = () => Promise.reject(new Error('EIO'));
@@ -293,7 +294,7 @@ describe('close() when something fails or hangs', () => {
     expect(leader.told.path.at(-1)).toBe('CLOSED');
   });
 
-  test('a driver whose close throws at once: likewise', async () => {
+  test("if the driver's close() throws synchronously, the error is reported and the log is still closed", async () => {
     const sim = new Sim(['a']);
     const rpc = new MockRpcDriver(sim.network);
     vi.spyOn(rpc, 'close').mockImplementation(() => {
@@ -306,7 +307,7 @@ describe('close() when something fails or hangs', () => {
     expect(log.isOpen).toBe(false);
   });
 
-  test('a driver and a log whose close never ends are given two seconds each', async () => {
+  test('close() waits two seconds each for a driver and a log that never finish closing', async () => {
     const sim = new Sim(['a']);
     const rpc = new MockRpcDriver(sim.network);
     vi.spyOn(rpc, 'close').mockReturnValue(new Promise(() => undefined));
@@ -318,7 +319,7 @@ describe('close() when something fails or hangs', () => {
     expect(sim.clock.pendingTimers).toBe(0);
   });
 
-  test('a driver that delivers and complains after close changes and tells nothing', async () => {
+  test('a closed node ignores messages and errors from its driver', async () => {
     const sim = new Sim(['a']);
     const rpc = new MockRpcDriver(sim.network);
     const init = vi.spyOn(rpc, 'init');
@@ -338,7 +339,7 @@ describe('close() when something fails or hangs', () => {
     });
   });
 
-  test('a driver that can carry nothing any more closes the node, which says why to all who wait', async () => {
+  test("a driver that has ended for good closes the node, and lead() rejects with the driver's error", async () => {
     const sim = new Sim(['a']);
     const rpc = new MockRpcDriver(sim.network);
     const init = vi.spyOn(rpc, 'init');
@@ -346,11 +347,11 @@ describe('close() when something fails or hangs', () => {
     const work = vi.fn(({ signal }: Leadership) => untilAborted(new Promise<void>(() => undefined), signal));
     const leading = leader.node.lead(work);
     const failure = new GraftError('DRIVER_CLOSED', 'nobody can mend it');
-    const refused = expect(leading).rejects.toBe(failure);
+    const rejected = expect(leading).rejects.toBe(failure);
     await sim.clock.advance(1);
     init.mock.calls[0]?.[0].ended?.(failure);
     init.mock.calls[0]?.[0].ended?.(new GraftError('DRIVER_CLOSED', 'again'));
-    await refused;
+    await rejected;
     await sim.run(leader.node.close());
     expect(work).toHaveBeenCalledOnce();
     expect(leader.told.path.at(-1)).toBe('CLOSED');

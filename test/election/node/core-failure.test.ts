@@ -1,16 +1,16 @@
-// Rule L1: a node whose elector has thrown must not look alive. It stops leading at once, says why, and closes.
+// Rule L1: a node whose elector has thrown must not look alive. It stops leading, reports the error and closes.
 import { once } from 'node:events';
 import { afterEach, expect, test, vi } from 'vitest';
-import { Elector } from '../../../src/election/core/elector.js';
-import { Node } from '../../../src/election/node/node.js';
-import { Sim } from './sim.js';
+import { Elector } from '../../../src/election/core/elector.ts';
+import { Node } from '../../../src/election/node/node.ts';
+import { Sim } from './sim.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
 const BUG = new TypeError('a bug');
 const FAILURE = { code: 'INTERNAL', cause: BUG, message: expect.stringMatching(/the node closes: a bug$/) };
 
-/** Makes the elector of `id` throw, after it has taken an input of this kind. */
+/** Makes the elector of `id` throw after it has handled an input of this kind. */
 function breakElector(id: string, kind: string) {
   const { handle } = Elector.prototype;
   const broken = { hasThrown: false, laterInputs: 0 };
@@ -54,7 +54,7 @@ test.each(['message', 'deadline'])('a leader whose elector throws at a %s stops 
   expect(broken.laterInputs).toBe(0);
 });
 
-test('mutant: if the node only closes, it still claims the lease while its work ends', async () => {
+test('mutant: without abandon(), a leader whose elector has thrown still claims the lease', async () => {
   vi.spyOn(Elector.prototype, 'abandon').mockReturnValue();
   const sim = new Sim();
   const { leader } = await sim.elect();
@@ -76,14 +76,14 @@ test('close() resolves and reports the error if the elector throws during the ha
   expect(leader.told.path.slice(-3)).toEqual(['LEADER', 'FOLLOWER', 'CLOSED']);
 });
 
-test('a pending transfer() rejects', async () => {
+test('transfer() rejects with NO_SUCCESSOR if the elector throws', async () => {
   const sim = new Sim();
   const { leader } = await sim.elect();
   breakElector(leader.node.id, 'transfer');
   await expect(sim.run(leader.node.transfer())).rejects.toMatchObject({ code: 'NO_SUCCESSOR' });
 });
 
-test('a pending untilLeader() rejects', async () => {
+test('a pending untilLeader() rejects with NODE_CLOSED if the elector throws', async () => {
   const sim = new Sim();
   const { node } = await sim.start('a');
   breakElector('a', 'deadline');
@@ -108,7 +108,7 @@ test('a vote that was being written when the elector threw is not sent', async (
   expect([sim.network.counts.sent, told.codes]).toEqual([sent, ['INTERNAL']]);
 });
 
-test('start() rejects if the elector throws at once', async () => {
+test('start() rejects if the elector throws on its first input', async () => {
   const sim = new Sim();
   breakElector('a', 'start');
   await expect(sim.run(Node.start(sim.options('a')))).rejects.toMatchObject(FAILURE);

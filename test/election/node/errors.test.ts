@@ -1,14 +1,14 @@
-/** Nothing that arrives can crash a node, stop its timers or grow its memory without bound (rule 15, interop mode). */
+/** No input can crash a node, stop its timers or grow its memory without bound (rule 15, interop mode). */
 import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import type { Message } from '../../../src/base/messages.js';
-import { type NodeId, parseNodeId } from '../../../src/base/names.js';
-import type { DriverContext, RpcDriver } from '../../../src/election/rpc-driver.js';
-import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { Recorder, Sim } from './sim.js';
+import type { Message } from '../../../src/base/messages.ts';
+import { type NodeId, parseNodeId } from '../../../src/base/names.ts';
+import type { DriverContext, RpcDriver } from '../../../src/election/rpc-driver.ts';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
+import { Recorder, Sim } from './sim.ts';
 
 describe('floods', () => {
-  test('of malformed messages are reported once a second, with the number left out, and all counted', async () => {
+  test('a flood of malformed messages is reported once a second with the number suppressed, and all are counted', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     for (let second = 0; second < 3; second += 1) {
@@ -25,7 +25,7 @@ describe('floods', () => {
     expect(leader.node.isLeader()).toBe(true);
   });
 
-  test('of one kind do not hide another', async () => {
+  test('a flood of one kind of error does not hide other kinds', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     for (let index = 0; index < 100; index += 1) {
@@ -37,12 +37,12 @@ describe('floods', () => {
     expect(leader.told.codes).toEqual(['MALFORMED_MESSAGE', 'UNLISTED_VOTER', 'PLAIN_GRAFT_PEER']);
   });
 
-  test('of requests that make a hook throw are reported once a second', async () => {
+  test('a flood of requests that make a hook throw is reported once, and all are counted', async () => {
     const sim = new Sim(['a', 'b']);
-    const told = new Recorder();
+    const events = new Recorder();
     await sim.start('a', {
       handler: {
-        asyncError: (error) => told.asyncError(error),
+        asyncError: (error) => events.asyncError(error),
         grantVote() {
           throw new Error('broke');
         },
@@ -59,7 +59,7 @@ describe('floods', () => {
       });
     }
     await sim.clock.advance(10);
-    expect(told.codes).toEqual(['HANDLER_FAILED']);
+    expect(events.codes).toEqual(['HANDLER_FAILED']);
     expect(sim.member('a').node.status().errors).toEqual({ HANDLER_FAILED: 200 });
   });
 });
@@ -125,7 +125,7 @@ describe('hostile input', () => {
     fc.record<Message & { kind: 'timeoutNow' }>({ kind: fc.constant('timeoutNow'), term, leader: id }),
   );
 
-  test('whatever is injected, valid or garbage: gains and losses alternate, terms never go back, errors are bounded, close works', async () => {
+  test('under any input, leadership gains and losses alternate, terms never fall, errors are bounded, and close() works', async () => {
     await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.oneof(message, fc.uint8Array({ maxLength: 60 })), fc.nat(400)), { maxLength: 60 }),
@@ -160,7 +160,7 @@ describe('hostile input', () => {
 });
 
 describe('a driver that breaks its contract', () => {
-  /** Throws at every send. */
+  /** Throws on every send. */
   class ThrowingDriver implements RpcDriver {
     context: DriverContext | undefined;
 
@@ -179,7 +179,7 @@ describe('a driver that breaks its contract', () => {
     async close(): Promise<void> {}
   }
 
-  test('by throwing in broadcast and send: the message is lost, DRIVER_FAILED reported once a second, timers go on', async () => {
+  test('if the driver throws on every send, the node keeps retrying and reports DRIVER_FAILED once a second', async () => {
     const sim = new Sim(['a', 'b']);
     const { node, told } = await sim.start('a', { rpc: new ThrowingDriver() });
     await sim.clock.advance(5000);
@@ -190,7 +190,7 @@ describe('a driver that breaks its contract', () => {
     expect(node.status().errors.DRIVER_FAILED).toBeGreaterThan(50);
   });
 
-  test('by delivering from within broadcast: the message waits until the input under way is finished', async () => {
+  test('a driver that delivers synchronously from broadcast() does not disturb the election', async () => {
     const sim = new Sim(['a']);
     const rpc = new MockRpcDriver(sim.network);
     let context: DriverContext | undefined;

@@ -1,15 +1,15 @@
 /**
- * A blocked event loop is the commonest way to lose leadership: it is measured, shown, and reported before it costs
- * that.
+ * A blocked event loop is the most common cause of lost leadership. The node measures the delay, shows it in status(),
+ * and reports it before it is long enough to cost the lease.
  */
 import { describe, expect, test } from 'vitest';
-import { leaseDurationMs } from '../../../src/base/lease.js';
-import { type Member, Sim } from './sim.js';
+import { leaseDurationMs } from '../../../src/base/lease.ts';
+import { type Member, Sim } from './sim.ts';
 
 const LEASE_MS = leaseDurationMs(500, 0.05);
 const HEARTBEAT_MS = 100;
 
-/** `a` of three leads, and then its event loop is blocked for so long. */
+/** Elects `a` among three nodes, and then blocks its event loop for `blockMs`. */
 async function blockedLeader(blockMs: number): Promise<{ sim: Sim; leader: Member; blocks: Block }> {
   const sim = new Sim();
   const { leader } = await sim.elect((id) => (id === 'a' ? {} : { priority: 0 }));
@@ -18,7 +18,7 @@ async function blockedLeader(blockMs: number): Promise<{ sim: Sim; leader: Membe
     leader.clock.pause();
     await sim.clock.advance(ms);
     leader.clock.resume();
-    // Less than until the next heartbeat: its timer is on time again and would say so.
+    // Stop before the next heartbeat, whose timer fires on time and would reset the measured delay.
     await sim.clock.advance(5);
   };
   await block(blockMs);
@@ -27,7 +27,7 @@ async function blockedLeader(blockMs: number): Promise<{ sim: Sim; leader: Membe
 type Block = (ms: number) => Promise<void>;
 
 describe('the event loop of a leader is blocked', () => {
-  test('for more than a third of the lease: it is reported with what was measured, and leadership goes on', async () => {
+  test('a block of over a third of the lease is reported with its duration, and the leader keeps leading', async () => {
     const { leader } = await blockedLeader(300);
     expect(leader.told.codes).toEqual(['EVENT_LOOP_BLOCKED']);
     const [error] = leader.told.errors;
@@ -37,7 +37,7 @@ describe('the event loop of a leader is blocked', () => {
     expect(leader.node.isLeader()).toBe(true);
   });
 
-  test('past the lease: the loss is told first, then why', async () => {
+  test('after a block longer than the lease, the loss of leadership is reported before EVENT_LOOP_BLOCKED', async () => {
     const { leader, blocks } = await blockedLeader(0);
     const order: string[] = [];
     leader.node.on('deposed', ({ reason }) => order.push(reason));
@@ -46,13 +46,13 @@ describe('the event loop of a leader is blocked', () => {
     expect(order).toEqual(['leaseExpired', 'EVENT_LOOP_BLOCKED']);
   });
 
-  test('for less than a third of the lease: it is shown, and nothing is reported', async () => {
+  test('a block of under a third of the lease shows in status(), but is not reported', async () => {
     const { leader } = await blockedLeader(LEASE_MS / 3 - 1);
     expect(leader.told.codes).toEqual([]);
     expect(leader.node.status().longestEventLoopDelayMs).toBeGreaterThan(LEASE_MS / 3 - HEARTBEAT_MS);
   });
 
-  test('again and again: it is reported once a second at most, and every time is counted', async () => {
+  test('repeated blocks are reported at most once a second, and all are counted', async () => {
     const { leader, blocks } = await blockedLeader(300);
     for (let times = 0; times < 2; times++) await blocks(300);
     expect(leader.told.codes).toEqual(['EVENT_LOOP_BLOCKED']);
@@ -60,8 +60,8 @@ describe('the event loop of a leader is blocked', () => {
   });
 });
 
-describe('status() shows the delay', () => {
-  test('of the timer that came due last, and the longest since the start', async () => {
+describe('the event loop delay in status()', () => {
+  test('status() shows the delay of the latest timer, and the longest delay since the start', async () => {
     const { sim, leader } = await blockedLeader(300);
     const { eventLoopDelayMs, longestEventLoopDelayMs } = leader.node.status();
     expect(eventLoopDelayMs).toBeGreaterThan(300 - HEARTBEAT_MS);
@@ -70,7 +70,7 @@ describe('status() shows the delay', () => {
     expect(leader.node.status()).toMatchObject({ eventLoopDelayMs: 0, longestEventLoopDelayMs });
   });
 
-  test('which is none on an idle node', async () => {
+  test('status() shows no delay on an idle node', async () => {
     const { leader } = await blockedLeader(0);
     expect(leader.node.status()).toMatchObject({ eventLoopDelayMs: 0, longestEventLoopDelayMs: 0, errors: {} });
   });

@@ -1,5 +1,5 @@
-import type { DurableState, TermLog } from '../../../src/election/storage/term-log.js';
-import { MemoryLog } from '../../../src/election/storage/term-log.js';
+import type { DurableState, TermLog } from '../../../src/election/storage/term-log.ts';
+import { MemoryLog } from '../../../src/election/storage/term-log.ts';
 
 /** A log whose disk can be made to fail or hang. */
 export class FaultyLog implements TermLog {

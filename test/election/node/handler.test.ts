@@ -1,32 +1,35 @@
-/** A handler hears every change and error. The election goes on, whatever the user's code does (docs/guide/elections.md). */
+/**
+ * A handler receives every change and error. The election continues whatever the user's code does
+ * (docs/guide/elections.md).
+ */
 import { describe, expect, test } from 'vitest';
-import type { GraftError } from '../../../src/base/errors.js';
-import type { StateChange } from '../../../src/base/node-events.js';
-import type { Handler } from '../../../src/election/node/handler.js';
-import { MemoryLog } from '../../../src/election/storage/term-log.js';
-import { JumpingClock } from './jumping-clock.js';
-import { processWarnings, Recorder, Sim } from './sim.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import type { StateChange } from '../../../src/base/node-events.ts';
+import type { Handler } from '../../../src/election/node/handler.ts';
+import { MemoryLog } from '../../../src/election/storage/term-log.ts';
+import { JumpingClock } from './jumping-clock.ts';
+import { processWarnings, Recorder, Sim } from './sim.ts';
 
-/** Lets the process emit the warnings it owes: it does so in the next tick. */
+/** Waits for pending process warnings, which are emitted in the next tick. */
 const nextTick = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
 
 describe('a state change', () => {
-  test('is told to the handler with its own this, then to listeners: stateChange, then elected or deposed', async () => {
+  test('a state change goes to the handler, with its `this`, then to stateChange listeners, then to elected or deposed', async () => {
     const sim = new Sim(['a']);
-    const told: string[] = [];
+    const events: string[] = [];
     class Application implements Handler {
       readonly name = 'application';
       stateChange({ to }: StateChange): void {
-        told.push(`${this.name}: ${to}`);
+        events.push(`${this.name}: ${to}`);
       }
     }
     const { node } = await sim.start('a', { handler: new Application() });
-    node.on('stateChange', ({ to }) => told.push(`stateChange: ${to}`));
-    node.on('elected', ({ term }) => told.push(`elected: ${term}`));
-    node.on('deposed', ({ term, reason }) => told.push(`deposed: ${term} ${reason}`));
+    node.on('stateChange', ({ to }) => events.push(`stateChange: ${to}`));
+    node.on('elected', ({ term }) => events.push(`elected: ${term}`));
+    node.on('deposed', ({ term, reason }) => events.push(`deposed: ${term} ${reason}`));
     await sim.clock.advanceUntil(() => node.isLeader(), 5000);
     await sim.run(node.stepDown());
-    expect(told.slice(-6)).toEqual([
+    expect(events.slice(-6)).toEqual([
       'application: LEADER',
       'stateChange: LEADER',
       'elected: 1',
@@ -36,7 +39,7 @@ describe('a state change', () => {
     ]);
   });
 
-  test('gains and losses of LEADER alternate, each loss with the term that was gained, through five handovers', async () => {
+  test('over five handovers, gains and losses of leadership alternate, and each loss has the term of its gain', async () => {
     const sim = new Sim();
     await sim.elect();
     for (let round = 0; round < 5; round += 1) {
@@ -60,23 +63,23 @@ describe('a state change', () => {
         }
       }
       expect(ledTerm).toBeUndefined();
-      // Nothing is skipped: every change begins where the one before ended.
+      // Nothing is skipped: each change starts in the state in which the previous one ended.
       expect(told.changes.slice(1).map(({ from }) => from)).toEqual(told.changes.slice(0, -1).map(({ to }) => to));
     }
     expect(gains).toBe(6);
   });
 
-  test('leaderChange tells every node who leads, and who no longer does', async () => {
+  test('leaderChange fires on a follower after a transfer, and again when the new leader crashes', async () => {
     const sim = new Sim();
     const { leader, heir, other } = await sim.elect();
-    const heard: (string | undefined)[] = [];
-    other.node.on('leaderChange', ({ leader: known }) => heard.push(known));
+    const received: (string | undefined)[] = [];
+    other.node.on('leaderChange', ({ leader: known }) => received.push(known));
     await sim.run(leader.node.transfer({ to: heir.node.id }));
     await sim.clock.advanceUntil(() => other.node.leader === heir.node.id, 1000);
-    expect(heard.at(-1)).toBe(heir.node.id);
+    expect(received.at(-1)).toBe(heir.node.id);
     sim.crash(heir.node.id);
-    await sim.clock.advanceUntil(() => heard.at(-1) !== heir.node.id, 2000);
-    expect(heard.at(-1)).not.toBe(heir.node.id);
+    await sim.clock.advanceUntil(() => received.at(-1) !== heir.node.id, 2000);
+    expect(received.at(-1)).not.toBe(heir.node.id);
   });
 });
 
@@ -99,7 +102,7 @@ describe('a handler that fails', () => {
       },
     ],
     [
-      'throws what is no error and makes no text',
+      'throws a value that cannot be converted to a string',
       {
         stateChange() {
           throw Object.create(null);
@@ -108,20 +111,25 @@ describe('a handler that fails', () => {
     ],
   ];
 
-  test.each(failures)('%s: reported as HANDLER_FAILED, elected all the same', async (_how, handler) => {
-    const sim = new Sim(['a']);
-    const errors: GraftError[] = [];
-    const { leader } = await sim.elect(() => ({
-      handler: { ...handler, asyncError: (error) => void errors.push(error) },
-    }));
-    await sim.clock.advance(5000);
-    expect(leader.node.isLeader()).toBe(true);
-    expect(errors).toMatchObject([{ code: 'HANDLER_FAILED', message: expect.stringContaining('handler.stateChange') }]);
-    // Three changes to LEADER within one second: one report, all counted.
-    expect(leader.node.status().errors).toEqual({ HANDLER_FAILED: 3 });
-  });
+  test.each(failures)(
+    'a handler that %s is reported as HANDLER_FAILED, and the node is still elected',
+    async (_how, handler) => {
+      const sim = new Sim(['a']);
+      const errors: GraftError[] = [];
+      const { leader } = await sim.elect(() => ({
+        handler: { ...handler, asyncError: (error) => void errors.push(error) },
+      }));
+      await sim.clock.advance(5000);
+      expect(leader.node.isLeader()).toBe(true);
+      expect(errors).toMatchObject([
+        { code: 'HANDLER_FAILED', message: expect.stringContaining('handler.stateChange') },
+      ]);
+      // The three changes on the way to LEADER fall within one second, so they are counted but reported only once.
+      expect(leader.node.status().errors).toEqual({ HANDLER_FAILED: 3 });
+    },
+  );
 
-  test('is slow, longer than the lease: no work begins for a leadership that is over, and its loss is told', async () => {
+  test('if an `elected` listener blocks past the lease, no work starts in that term, and the loss is reported', async () => {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     await sim.run(heir.node.close());
@@ -142,7 +150,7 @@ describe('a handler that fails', () => {
     expect(terms).not.toContain(ledTerm);
   });
 
-  test('asyncError throws: nothing breaks, and both errors come out as one warning of the process', async () => {
+  test('if asyncError throws, the node keeps leading, and one process warning contains both errors', async () => {
     const warnings = processWarnings();
     const sim = new Sim(['a']);
     const { leader } = await sim.elect(() => ({
@@ -162,7 +170,7 @@ describe('a handler that fails', () => {
     ]);
   });
 
-  test('asyncError is async and rejects: likewise, and the process lives', async () => {
+  test('if asyncError is async and rejects, one process warning contains both errors', async () => {
     const warnings = processWarnings();
     const sim = new Sim(['a']);
     await sim.elect(() => ({
@@ -179,7 +187,7 @@ describe('a handler that fails', () => {
     expect(warnings).toMatchObject([{ message: expect.stringMatching(/second.*first/) }]);
   });
 
-  test('nobody listens for errors: they become warnings of the process', async () => {
+  test('an error becomes a process warning if nobody listens for errors', async () => {
     const warnings = processWarnings();
     const sim = new Sim(['a']);
     await sim.elect(() => ({
@@ -193,10 +201,10 @@ describe('a handler that fails', () => {
     expect(warnings).toMatchObject([{ name: 'GraftWarning', code: 'HANDLER_FAILED' }]);
   });
 
-  test('somebody listens for the event asyncError: no warning', async () => {
+  test('an error does not become a process warning if the asyncError event has a listener', async () => {
     const warnings = processWarnings();
     const sim = new Sim(['a']);
-    const heard: GraftError[] = [];
+    const received: GraftError[] = [];
     const { node } = await sim.start('a', {
       handler: {
         stateChange() {
@@ -204,33 +212,33 @@ describe('a handler that fails', () => {
         },
       },
     });
-    node.on('asyncError', (error) => heard.push(error));
+    node.on('asyncError', (error) => received.push(error));
     await sim.clock.advanceUntil(() => node.isLeader(), 5000);
     await nextTick();
-    expect(heard).toHaveLength(1);
+    expect(received).toHaveLength(1);
     expect(warnings).toEqual([]);
   });
 });
 
 describe('listeners', () => {
-  test('one that throws is reported by the name of its event, and the others are called', async () => {
+  test('a listener that throws is reported with the name of its event, and the other listeners are still called', async () => {
     const sim = new Sim(['a']);
     const { node, told } = await sim.start('a');
-    const heard: string[] = [];
+    const received: string[] = [];
     const broken = (): void => {
       throw new Error('listener broke');
     };
     node.on('stateChange', broken).on('elected', broken);
-    node.on('elected', () => heard.push('elected'));
+    node.on('elected', () => received.push('elected'));
     await sim.clock.advanceUntil(() => node.isLeader(), 5000);
-    expect(heard).toEqual(['elected']);
+    expect(received).toEqual(['elected']);
     expect(told.errors.map(({ message }) => message)).toEqual([
       "a listener of 'stateChange' failed: listener broke",
       "a listener of 'elected' failed: listener broke",
     ]);
   });
 
-  test('one that is async and rejects is reported and does not end the process', async () => {
+  test('an async listener that rejects is reported, and does not end the process', async () => {
     const sim = new Sim(['a']);
     const { node, told } = await sim.start('a');
     node.on('elected', async () => {
@@ -241,7 +249,7 @@ describe('listeners', () => {
     expect(told.codes).toEqual(['HANDLER_FAILED']);
   });
 
-  test('a listener of asyncError that throws does not go in circles', async () => {
+  test('an asyncError listener that throws does not cause an infinite loop', async () => {
     const sim = new Sim(['a']);
     const { node, told } = await sim.start('a');
     const broken = (): void => {
@@ -255,26 +263,26 @@ describe('listeners', () => {
     ]);
   });
 
-  test('once hears one event; off takes a listener back, for that event alone', async () => {
+  test('once() delivers one event, and off() removes a listener from the given event only', async () => {
     const sim = new Sim(['a']);
     const { node } = await sim.start('a');
-    const heard: string[] = [];
-    const both = (event: object): void => void heard.push('from' in event ? 'stateChange' : 'elected');
-    node.once('stateChange', () => heard.push('once'));
+    const received: string[] = [];
+    const both = (event: object): void => void received.push('from' in event ? 'stateChange' : 'elected');
+    node.once('stateChange', () => received.push('once'));
     node.on('stateChange', both).on('elected', both).off('stateChange', both);
-    const onceOff = (): void => void heard.push('never');
+    const onceOff = (): void => void received.push('never');
     node.once('elected', onceOff).off('elected', onceOff);
     node.off('deposed', () => undefined);
     await sim.clock.advanceUntil(() => node.isLeader(), 5000);
-    expect(heard).toEqual(['once', 'elected']);
+    expect(received).toEqual(['once', 'elected']);
   });
 });
 
 describe('calls from inside stateChange', () => {
-  test('close() on becoming LEADER: leadership is told gained, lost, and the node closed, in that order', async () => {
+  test('close() in an `elected` listener reports LEADER, FOLLOWER and CLOSED in order, and starts no work', async () => {
     const sim = new Sim();
-    const told = new Recorder();
-    const { node } = await sim.start('a', { handler: told });
+    const events = new Recorder();
+    const { node } = await sim.start('a', { handler: events });
     let closing: Promise<void> | undefined;
     let runs = 0;
     const leading = node.lead(() => {
@@ -287,11 +295,11 @@ describe('calls from inside stateChange', () => {
     await sim.start('c', { priority: 0 });
     await sim.clock.advanceUntil(() => closing !== undefined, 5000);
     await sim.run(Promise.all([closing, leading]));
-    expect(told.path.slice(-3)).toEqual(['LEADER', 'FOLLOWER', 'CLOSED']);
-    expect({ runs, codes: told.codes }).toEqual({ runs: 0, codes: [] });
+    expect(events.path.slice(-3)).toEqual(['LEADER', 'FOLLOWER', 'CLOSED']);
+    expect({ runs, codes: events.codes }).toEqual({ runs: 0, codes: [] });
   });
 
-  test('stepDown() on becoming LEADER: it is put down again, and no work begins for a leadership that is going', async () => {
+  test('stepDown() in an `elected` listener gives up leadership, and no work starts in that term', async () => {
     const sim = new Sim(['a']);
     const { node, told } = await sim.start('a');
     const terms: number[] = [];
@@ -311,7 +319,7 @@ describe('calls from inside stateChange', () => {
     expect(terms).toEqual([2]);
   });
 
-  test('lead() on becoming LEADER: the work begins at once, once', async () => {
+  test('lead() in an `elected` listener starts the work immediately, and only once', async () => {
     const sim = new Sim(['a']);
     const { node } = await sim.start('a');
     const terms: number[] = [];

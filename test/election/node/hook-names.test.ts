@@ -1,15 +1,16 @@
 // JavaScript accepts a handler with a misspelled hook, which would never be called.
 import { describe, expect, test, vi } from 'vitest';
-import { ChanHandler, Node } from '../../../src/index.js';
-import { ReplicatedMap } from '../../../src/replica/index.js';
-import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { MockRpcDriver, seededRng, World } from '../../../src/testing/index.js';
-import { ThreadedNode } from '../../../src/thread/index.js';
-import { recordWarnings } from '../../support/warnings.js';
-import { Sim } from './sim.js';
+import { ChanHandler, Node } from '../../../src/index.ts';
+import { ReplicatedMap } from '../../../src/replica/index.ts';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.ts';
+import { MockRpcDriver, seededRng, World } from '../../../src/testing/index.ts';
+import { ThreadedNode } from '../../../src/thread/index.ts';
+import { recordWarnings } from '../../support/warnings.ts';
+import { Sim } from './sim.ts';
 
 const hook = () => true;
-const refusal = (text) => expect.objectContaining({ code: 'INVALID_OPTION', message: expect.stringContaining(text) });
+const invalidOption = (text) =>
+  expect.objectContaining({ code: 'INVALID_OPTION', message: expect.stringContaining(text) });
 const methodsNamed = (...names) => Object.fromEntries(names.map((name) => [name, hook]));
 
 /** A subclass of `Base` with these methods. */
@@ -46,10 +47,10 @@ describe.each(Object.entries(FORMS))('a handler that is %s', (_, create) => {
     ['StateChange', 'stateChange'],
     ['asnycError', 'asyncError'],
     ['AsyncError', 'asyncError'],
-  ])('is refused for %s, before the log is opened', async (name, meant) => {
+  ])('the misspelled hook %s is rejected before the log is opened', async (name, meant) => {
     const log = { open: vi.fn(), save: vi.fn(), close: vi.fn() };
     const started = Node.start(new Sim().options('a', { log, handler: create(methodsNamed(name)) }));
-    await expect(started).rejects.toEqual(refusal(`handler.${name} is not a hook: did you mean ${meant}?`));
+    await expect(started).rejects.toEqual(invalidOption(`handler.${name} is not a hook: did you mean ${meant}?`));
     expect(log.open).not.toHaveBeenCalled();
   });
 
@@ -57,16 +58,16 @@ describe.each(Object.entries(FORMS))('a handler that is %s', (_, create) => {
     ['unrelated methods', UNRELATED],
     ['a similar method beside the hook', methodsNamed('StateChange', 'onStateChange', 'onElected', 'stateChange')],
     ['data with a similar name', { grantVotes: 3 }],
-  ])('may have %s', async (_, members) => {
+  ])('a handler may have %s', async (_, members) => {
     const warnings = recordWarnings();
     await new Sim(['a']).elect(() => ({ handler: create(members) }));
     expect(await warnings()).toEqual([]);
   });
 });
 
-test('an object literal with listeners in place of hooks is refused', async () => {
+test('an object literal with listeners in place of hooks is rejected', async () => {
   const started = new Sim().start('a', { handler: methodsNamed('onElected', 'onDeposed') });
-  await expect(started).rejects.toEqual(refusal('handler.onElected is not a hook: the hooks are stateChange'));
+  await expect(started).rejects.toEqual(invalidOption('handler.onElected is not a hook: the hooks are stateChange'));
 });
 
 test.each([
@@ -75,32 +76,35 @@ test.each([
   [['shouldGrantVote', 'stateChange'], 'handler.shouldGrantVote is not a hook: did you mean grantVote?'],
   [['getCurrentState', 'grantVote'], 'handler.getCurrentState is not a hook: did you mean currentState?'],
   [['handleStateChange'], 'handler.handleStateChange is not a hook: did you mean stateChange?'],
-])('the methods %j are refused in an object literal, and accepted in a class', async (names, text) => {
-  await expect(new Sim().start('a', { handler: methodsNamed(...names) })).rejects.toEqual(refusal(text));
+])('the methods %j are rejected in an object literal, and accepted in a class', async (names, text) => {
+  await expect(new Sim().start('a', { handler: methodsNamed(...names) })).rejects.toEqual(invalidOption(text));
   await new Sim(['a']).elect(() => ({ handler: FORMS['a class'](methodsNamed(...names)) }));
 });
 
-test('an object literal may have a listener that one of its hooks calls', async () => {
+test('an object literal may have a listener beside a hook that could call it', async () => {
   await new Sim(['a']).elect(() => ({ handler: methodsNamed('asyncError', 'onError') }));
 });
 
-test.each(['grantVote', 'currentState'])('an async %s, with which nobody is elected, is refused', async (name) => {
-  const handler = { [name]: async () => true };
-  await expect(new Sim().start('a', { handler })).rejects.toEqual(refusal(`handler.${name} is async`));
-  expect(() => new ChanHandler(handler)).toThrow(refusal(`options.${name} is async`));
-});
+test.each(['grantVote', 'currentState'])(
+  'an async %s is rejected, because no node could be elected with it',
+  async (name) => {
+    const handler = { [name]: async () => true };
+    await expect(new Sim().start('a', { handler })).rejects.toEqual(invalidOption(`handler.${name} is async`));
+    expect(() => new ChanHandler(handler)).toThrow(invalidOption(`options.${name} is async`));
+  },
+);
 
 test('the getters of a handler are not called', async () => {
   const handler = Object.defineProperty({}, 'leader', { get: expect.unreachable, enumerable: true });
   await new Sim(['a']).elect(() => ({ handler }));
 });
 
-test('a threaded node and a world refuse a misspelled hook', async () => {
+test('ThreadedNode.start() and World.start() reject a misspelled hook', async () => {
   const handler = new (classWith({ grantVotes: hook }))();
   const rpc = { module: new URL('./no-such-driver.js', import.meta.url) };
   const options = { cluster: { name: 'x', voters: ['a'] }, id: 'b', observer: true, rpc, handler };
-  await expect(ThreadedNode.start(options)).rejects.toEqual(refusal('did you mean grantVote?'));
-  await expect(World.start({ service: () => ({ handler }) })).rejects.toEqual(refusal('did you mean grantVote?'));
+  await expect(ThreadedNode.start(options)).rejects.toEqual(invalidOption('did you mean grantVote?'));
+  await expect(World.start({ service: () => ({ handler }) })).rejects.toEqual(invalidOption('did you mean grantVote?'));
 });
 
 describe('ChanHandler', () => {
@@ -118,15 +122,15 @@ describe('ChanHandler', () => {
     [() => new ChanHandler({ grantVote: hook, capcity: 8 }), 'capcity is not an option'],
     [() => new ChanHandler([]), 'takes no channels'],
     [() => new ChanHandler({}, []), 'takes no channels'],
-  ])('%s throws', (create, text) => {
-    expect(create).toThrow(refusal(text));
+  ])('%s throws INVALID_OPTION', (create, text) => {
+    expect(create).toThrow(invalidOption(text));
   });
 
   test.each([
     ['other members beside a hook', () => new ChanHandler({ ...UNRELATED, grantVote: hook, version: 3 })],
     ['a service', () => new ChanHandler(new (classWith({ ...UNRELATED, onStateChange: hook, grantVote: hook }))())],
     ["a subclass's own options", () => new (classWith({}, ChanHandler))({ stateChange: hook }, {})],
-  ])('takes %s', async (_, create) => {
+  ])('ChanHandler accepts %s', async (_, create) => {
     await new Sim(['a']).elect(() => ({ handler: create() }));
   });
 });
@@ -146,17 +150,17 @@ describe('a replica', () => {
     [{ grantVote: hook }, 'handler.grantVote is not a hook of a replica'],
     [{ stateChange: 'log' }, 'give a function'],
     [hook, 'give a ChanHandler or a Handler'],
-  ])('refuses the handler %o, before its log is opened', async (handler, text) => {
+  ])('a replica rejects the handler %o before it opens its log', async (handler, text) => {
     const { open, started } = start(handler);
-    await expect(started).rejects.toEqual(refusal(text));
+    await expect(started).rejects.toEqual(invalidOption(text));
     expect(open).not.toHaveBeenCalled();
   });
 
-  test('takes a service with a currentState() of its own, and never calls that', async () => {
+  test('a replica accepts a handler that has its own currentState(), and never calls that method', async () => {
     const [stateChange, currentState] = [vi.fn(), vi.fn()];
     const { clock, started } = start(new (classWith({ ...UNRELATED, stateChange, currentState }))());
     const map = await started;
-    expect(() => map.on('demoted', hook)).toThrow(refusal('"demoted" is not an event'));
+    expect(() => map.on('demoted', hook)).toThrow(invalidOption('"demoted" is not an event'));
     await clock.settled(map.close());
     expect(stateChange).toHaveBeenCalled();
     expect(currentState).not.toHaveBeenCalled();

@@ -1,21 +1,21 @@
 /** An idle node costs one timer, and its heartbeats. */
 import { describe, expect, test, vi } from 'vitest';
-import { Runtime } from '../../../src/runtime/runtime.js';
-import { Sim } from './sim.js';
+import { Runtime } from '../../../src/runtime/runtime.ts';
+import { Sim } from './sim.ts';
 
-test('a settled cluster of three has one pending timer a node, and says a heartbeat and two answers an interval', async () => {
+test('an idle cluster of three has one timer per node, and sends at most a heartbeat and two responses per interval', async () => {
   const sim = new Sim();
   await sim.elect();
   await sim.clock.advance(2000);
-  const said: string[] = [];
+  const senders: string[] = [];
   sim.network.tap(({ kind, from }) => {
-    if (kind === 'sent' && from !== undefined) said.push(from);
+    if (kind === 'sent' && from !== undefined) senders.push(from);
   });
   await sim.clock.advance(1050);
   expect(sim.clock.pendingTimers).toBe(3);
   const { leader } = sim.elected;
-  expect(said.filter((from) => from === leader.node.id).length).toBeLessThanOrEqual(22);
-  expect(said.length).toBeLessThanOrEqual(44);
+  expect(senders.filter((from) => from === leader.node.id).length).toBeLessThanOrEqual(22);
+  expect(senders.length).toBeLessThanOrEqual(44);
 });
 
 describe('nodes that share their timer with others', () => {
@@ -36,7 +36,7 @@ describe('nodes that share their timer with others', () => {
     return times;
   }
 
-  test('wake up only at the start of a slot, as leaders and as followers', async () => {
+  test('leaders and followers that share a timer wake up only at the start of a slot', async () => {
     const sim = await electSharing();
     await sim.clock.advance(2000);
     const offsets = [...sim.members.values()].map(({ clock }) => {
@@ -52,7 +52,7 @@ describe('nodes that share their timer with others', () => {
     expect(offsets.map((seen) => [...seen])).toEqual([[0], [0], [0]]);
   });
 
-  test('return to a slot after a late heartbeat by shortening one interval, and then keep their rate', async () => {
+  test('after a late heartbeat, a leader shortens one interval to return to a slot, and then keeps its rate', async () => {
     const sim = await electSharing();
     const { clock } = sim.elected.leader;
     const times = heartbeatTimes(sim);
@@ -64,7 +64,7 @@ describe('nodes that share their timer with others', () => {
     expect(times.map((atMs) => Math.round(atMs - (times[0] ?? 0)))).toEqual([0, 145, 225, 325, 425]);
   });
 
-  test('fail over as soon after the last heartbeat as other nodes', async () => {
+  test('failover is as fast with a shared timer as with separate timers', async () => {
     const failoverMs = async (sim: Sim): Promise<number> => {
       const { leader, heir } = sim.elected;
       const times = heartbeatTimes(sim);

@@ -1,8 +1,8 @@
-import type { Clock, Timer } from '../../../src/runtime/clock.js';
+import type { Clock, Timer } from '../../../src/runtime/clock.ts';
 
 /**
- * A clock that can leap ahead between two statements while no timer runs: what a process sees whose event loop was
- * blocked, when it looks at the clock before anything else has had its turn.
+ * A clock that can jump ahead between two statements, without running any timer. A process sees this if it reads the
+ * clock right after its event loop was blocked, before any timer or message is handled.
  */
 export class JumpingClock implements Clock {
   readonly isSimulated = true;
@@ -34,7 +34,7 @@ export class JumpingClock implements Clock {
     this.#aheadMs += ms;
   }
 
-  /** Wall time alone leaps: the machine was suspended, and monotonic time stood still (rule 8). */
+  /** Advances only wall time, as if the machine was suspended and the monotonic clock stopped (rule 8). */
   jumpWall(ms: number): void {
     this.#wallAheadMs += ms;
   }

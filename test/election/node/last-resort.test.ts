@@ -1,11 +1,11 @@
-/** A node whose work has failed, or does not stop, leads only while no other voter can (rule 10, heir). */
+/** A node whose work has failed, or does not stop, leads only while no other voter can (rule 10, last resort). */
 import { describe, expect, test } from 'vitest';
-import type { Work } from '../../../src/runtime/work/leader-task.js';
-import { type Member, Sim } from './sim.js';
+import type { Work } from '../../../src/runtime/work/leader-task.ts';
+import { type Member, Sim } from './sim.ts';
 
 const throwing: Work = () => Promise.reject(new Error('no database'));
 
-/** Leads with work that runs until it is told to stop. Adds the node's id to `running` meanwhile. */
+/** Calls lead() with work that runs until its signal aborts. The node's id is in `running` while the work runs. */
 function work({ node }: Member, running: Set<string>): void {
   void node.lead(async ({ signal }) => {
     running.add(node.id);
@@ -14,7 +14,7 @@ function work({ node }: Member, running: Set<string>): void {
   });
 }
 
-/** Lets one call of lead() fail on every node. */
+/** Makes one lead() call fail on every node. */
 async function failEverywhere(sim: Sim): Promise<void> {
   await sim.run(Promise.allSettled([...sim.members.values()].map(({ node }) => node.lead(throwing))));
 }
@@ -23,7 +23,7 @@ const leaders = (sim: Sim) => [...sim.members.values()].filter(({ node }) => nod
 
 describe('work has thrown once on every node', () => {
   test.each([[['a']], [['a', 'b', 'c']], [['a', 'b', 'c', 'd', 'e']]])(
-    'of %j: one leads again within four election timeouts, runs its other work, and stays leader',
+    'with voters %j, one node leads again within four election timeouts, runs its other work, and stays leader',
     async (voters) => {
       const sim = new Sim(voters);
       await sim.elect();
@@ -40,7 +40,7 @@ describe('work has thrown once on every node', () => {
     },
   );
 
-  test('a program that only asks isLeader() has a leader, also after that one crashes', async () => {
+  test('a cluster with no work left still elects a leader, and replaces it after a crash', async () => {
     const sim = new Sim();
     await sim.elect();
     await failEverywhere(sim);
@@ -49,24 +49,27 @@ describe('work has thrown once on every node', () => {
     await sim.clock.advanceUntil(() => leaders(sim).length === 1, 4000);
   });
 
-  test.each(['calls lead() again', 'is restarted'])('the leader hands over to a follower that %s', async (how) => {
-    const sim = new Sim();
-    await sim.elect();
-    await failEverywhere(sim);
-    await sim.clock.advance(10_000);
-    let { other } = sim.elected;
-    if (how === 'is restarted') {
-      await sim.run(other.node.close());
-      other = await sim.start(other.node.id);
-    }
-    const running = new Set<string>();
-    work(other, running);
-    await sim.clock.advanceUntil(() => running.size > 0, how === 'is restarted' ? 2000 : 500);
-    await sim.clock.advance(15_000);
-    expect([...running]).toEqual([other.node.id]);
-  });
+  test.each(['calls lead() again', 'is restarted'])(
+    'a last-resort leader hands over to a follower that %s',
+    async (how) => {
+      const sim = new Sim();
+      await sim.elect();
+      await failEverywhere(sim);
+      await sim.clock.advance(10_000);
+      let { other } = sim.elected;
+      if (how === 'is restarted') {
+        await sim.run(other.node.close());
+        other = await sim.start(other.node.id);
+      }
+      const running = new Set<string>();
+      work(other, running);
+      await sim.clock.advanceUntil(() => running.size > 0, how === 'is restarted' ? 2000 : 500);
+      await sim.clock.advance(15_000);
+      expect([...running]).toEqual([other.node.id]);
+    },
+  );
 
-  test('the leader keeps its term once lead() is called again on it', async () => {
+  test('a last-resort leader that calls lead() again keeps leading in the same term', async () => {
     const sim = new Sim();
     await sim.elect();
     await failEverywhere(sim);
@@ -80,7 +83,7 @@ describe('work has thrown once on every node', () => {
     expect({ running: [...running], term: leader.node.term }).toEqual({ running: [leader.node.id], term });
   });
 
-  test('when more work throws on that leader, a node that still has this work takes over', async () => {
+  test('if more work throws on a last-resort leader, a node that still has that work takes over', async () => {
     const sim = new Sim();
     await sim.elect();
     let fail: (() => void) | undefined;
@@ -105,7 +108,7 @@ describe('work has thrown once on every node', () => {
   });
 });
 
-test('work that ignores its signal on every node: one node leads again after drainTimeoutMs', async () => {
+test('if work ignores its signal on every node, one node leads again after drainTimeoutMs', async () => {
   const sim = new Sim();
   await sim.elect(() => ({ drainTimeoutMs: 3000 }));
   for (const { node } of sim.members.values()) void node.lead(() => new Promise(() => undefined));
@@ -136,8 +139,8 @@ test('a failed node that wins the election after a long outage hands over to a h
   expect(timesElected, 'it has won after at least one outage').toBeGreaterThan(1);
 });
 
-describe('no last resort', () => {
-  test('for a node that backs off under `retry`', async () => {
+describe('nodes that are not a last resort', () => {
+  test('a node does not lead as a last resort during a `retry` backoff', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     void leader.node.lead(throwing, { retry: { firstPauseMs: 20_000 } });
@@ -145,7 +148,7 @@ describe('no last resort', () => {
     expect(leader.told.changes.filter(({ to }) => to === 'LEADER')).toHaveLength(1);
   });
 
-  test('for a witness', async () => {
+  test('a witness never leads as a last resort', async () => {
     const sim = new Sim();
     await sim.elect((id) => ({ priority: id === 'c' ? 0 : 1 }));
     await sim.run(Promise.allSettled(['a', 'b'].map((id) => sim.member(id).node.lead(throwing))));
@@ -154,7 +157,7 @@ describe('no last resort', () => {
     expect(leaders(sim)).toHaveLength(1);
   });
 
-  test('in interop mode, where a leader cannot tell that another node has recovered', async () => {
+  test('interop mode has no last resort, because a leader cannot tell that another node has recovered', async () => {
     const sim = new Sim();
     await sim.elect(() => ({ interop: true, cluster: { name: 'test', size: 3 } }));
     await failEverywhere(sim);

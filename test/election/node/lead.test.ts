@@ -1,11 +1,11 @@
-/** Work under lead() runs only while this node leads, and ends before leadership goes (rule 9, leadership transfer). */
+/** Work under lead() runs only while this node leads, and ends before a handover (rule 9, leadership transfer). */
 import { once } from 'node:events';
 import { describe, expect, test } from 'vitest';
-import type { Leadership, Work } from '../../../src/runtime/work/leader-task.js';
-import { recordWarnings } from '../../support/warnings.js';
-import { type Member, Sim } from './sim.js';
+import type { Leadership, Work } from '../../../src/runtime/work/leader-task.ts';
+import { recordWarnings } from '../../support/warnings.ts';
+import { type Member, Sim } from './sim.ts';
 
-/** Work that ends when told to, after `windDownMs`; notes each run and where it ended. */
+/** Work that returns `windDownMs` after its signal aborts. It records the term, start and end of each run. */
 class Job {
   readonly runs: { readonly term: number; readonly fromMs: number; untilMs: number | undefined }[] = [];
   readonly #member: Member;
@@ -35,7 +35,7 @@ class Job {
 }
 
 describe('lead()', () => {
-  test('called before leadership runs at the first, with its term, and again at the next', async () => {
+  test('work registered before the election runs in each term that the node leads, and receives that term', async () => {
     const sim = new Sim(['a']);
     const member = await sim.start('a');
     const job = new Job(member);
@@ -50,7 +50,7 @@ describe('lead()', () => {
     expect(job.isRunning).toBe(false);
   });
 
-  test('called while leading runs at once', async () => {
+  test('lead() on a leader starts the work immediately', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const job = new Job(leader);
@@ -59,7 +59,7 @@ describe('lead()', () => {
     expect(job.terms).toEqual([leader.node.term]);
   });
 
-  test('several at once each run', async () => {
+  test('concurrent lead() calls all run their work, and stepDown() stops all of it', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const jobs = [new Job(leader), new Job(leader), new Job(leader)];
@@ -70,7 +70,7 @@ describe('lead()', () => {
     expect(jobs.map(({ isRunning }) => isRunning)).toEqual([false, false, false]);
   });
 
-  test('the signal aborts at the loss, with a reason that says which and why', async () => {
+  test("the work's signal aborts when leadership is lost, with a reason that names the term and the cause", async () => {
     const sim = new Sim();
     const { leader } = await sim.elect();
     let reason: unknown;
@@ -86,7 +86,7 @@ describe('lead()', () => {
     sim.network.heal();
   });
 
-  test('work that returns early is done for this term, runs anew in the next, and the node goes on leading', async () => {
+  test('work that returns early runs again only in the next term, and the node keeps leading', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const terms: number[] = [];
@@ -100,8 +100,8 @@ describe('lead()', () => {
   });
 });
 
-describe('a node at which nobody would work', () => {
-  test('work that threw once, and the service logged it: a copy that works leads from then on, whatever else happens', async () => {
+describe('a node that cannot do the work', () => {
+  test('a node whose work has thrown is passed over in transfers and failovers, and a healthy node leads', async () => {
     const sim = new Sim();
     const { leader, heir, other } = await sim.elect();
     await sim.clock.advance(300);
@@ -125,7 +125,7 @@ describe('a node at which nobody would work', () => {
     });
   });
 
-  test('can be elected again once lead() is called again', async () => {
+  test('a node whose work has thrown can become leader again after a new lead() call', async () => {
     const sim = new Sim();
     const { leader: failed } = await sim.elect();
     await sim.clock.advance(300);
@@ -141,7 +141,7 @@ describe('a node at which nobody would work', () => {
     expect(failed.node.status().work).toBe('running');
   });
 
-  test('work that ignores its signal: reported, and its next run begins only once it has returned', async () => {
+  test('work that ignores its signal is reported, and does not start again until it has returned', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect(() => ({ drainTimeoutMs: 500 }));
     const terms: number[] = [];
@@ -166,7 +166,7 @@ describe('a node at which nobody would work', () => {
     expect(terms).toEqual([1, 2]);
   });
 
-  test('likewise where the lease ran out, and nothing was waited for', async () => {
+  test('work that ignores its signal after the lease has expired is reported after drainTimeoutMs', async () => {
     const sim = new Sim();
     const { leader } = await sim.elect(() => ({ drainTimeoutMs: 500 }));
     void leader.node.lead(() => new Promise(() => undefined));
@@ -178,7 +178,7 @@ describe('a node at which nobody would work', () => {
     sim.network.heal();
   });
 
-  test('status() says what becomes of the work', async () => {
+  test('status().work follows the work through its states', async () => {
     const sim = new Sim(['a']);
     const { node, clock } = await sim.start('a');
     const seen = [node.status().work];
@@ -212,7 +212,7 @@ describe('a node at which nobody would work', () => {
 });
 
 describe('work that throws', () => {
-  test('while it leads: leadership is put down to the heir, then lead() rejects with WORK_FAILED and the cause', async () => {
+  test('if work throws, the designated successor takes over, and then lead() rejects with WORK_FAILED and the cause', async () => {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     await sim.clock.advance(300);
@@ -233,7 +233,7 @@ describe('work that throws', () => {
     expect(leader.node.isLeader()).toBe(false);
   });
 
-  test('at once, before its first await: likewise', async () => {
+  test('if work throws synchronously, the leader steps down and lead() rejects with WORK_FAILED', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const leading = leader.node.lead(() => {
@@ -243,7 +243,7 @@ describe('work that throws', () => {
     expect(leader.node.isLeader()).toBe(false);
   });
 
-  test('beside other work: that is let end before leadership goes, and runs on once what failed is back', async () => {
+  test("if work throws, the node's other work stops too, and runs again after a new lead() call", async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const job = new Job(leader, 200);
@@ -258,7 +258,7 @@ describe('work that throws', () => {
     expect(job.terms).toEqual([1, 2]);
   });
 
-  test('just as the node closes: lead() still rejects with WORK_FAILED', async () => {
+  test('if work throws just as the node closes, lead() still rejects with WORK_FAILED', async () => {
     const sim = new Sim();
     const { leader } = await sim.elect();
     const leading = leader.node.lead(() => Promise.reject(new Error('last words')));
@@ -269,16 +269,16 @@ describe('work that throws', () => {
   });
 
   const aborts: readonly [string, (signal: AbortSignal) => unknown][] = [
-    ['the reason of its signal', (signal) => signal.reason],
+    ['the abort reason', (signal) => signal.reason],
     ['an AbortError', () => new DOMException('aborted', 'AbortError')],
     ["axios's error", () => Object.assign(new Error('canceled'), { name: 'CanceledError', code: 'ERR_CANCELED' })],
-    ['an error that the abort has caused', (signal) => new Error('command canceled', { cause: signal.reason })],
+    ['an error caused by the abort', (signal) => new Error('command canceled', { cause: signal.reason })],
     [
       'an AbortError that is wrapped twice',
       () => new Error('sync', { cause: new Error('query', { cause: new DOMException('aborted', 'AbortError') }) }),
     ],
   ];
-  test.each(aborts)('%s after its signal aborted: that is an ordinary end', async (_what, thrown) => {
+  test.each(aborts)('work that throws %s after its signal has aborted ends normally', async (_what, thrown) => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const leading = leader.node.lead(
@@ -298,16 +298,19 @@ describe('work that throws', () => {
   test.each([
     ['itself', cyclic],
     ['a getter that throws', unreadable],
-  ])('an error whose cause is %s, after its signal aborted: reported', async (_what, error) => {
-    const sim = new Sim(['a']);
-    const { leader } = await sim.elect();
-    void leader.node.lead(({ signal }) => once(signal, 'abort').then(() => Promise.reject(error)));
-    await sim.clock.advance(0);
-    await sim.run(leader.node.stepDown());
-    expect(leader.told.errors).toMatchObject([{ code: 'WORK_FAILED' }]);
-  });
+  ])(
+    'an error whose cause is %s is reported if the work throws it after its signal has aborted',
+    async (_what, error) => {
+      const sim = new Sim(['a']);
+      const { leader } = await sim.elect();
+      void leader.node.lead(({ signal }) => once(signal, 'abort').then(() => Promise.reject(error)));
+      await sim.clock.advance(0);
+      await sim.run(leader.node.stepDown());
+      expect(leader.told.errors).toMatchObject([{ code: 'WORK_FAILED' }]);
+    },
+  );
 
-  test('something else after its signal aborted: reported, and the shift goes on', async () => {
+  test('work that throws an unrelated error after its signal has aborted is reported, and runs again later', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     let runs = 0;
@@ -325,7 +328,7 @@ describe('work that throws', () => {
 });
 
 describe('lead() with retry', () => {
-  test('work that throws: reported, put down, and tried again by itself after pauses that grow', async () => {
+  test('with retry, work that throws is reported, and retried with exponential backoff', async () => {
     const sim = new Sim(['a']);
     const { node, told } = await sim.start('a');
     const runsAtMs: number[] = [];
@@ -348,7 +351,7 @@ describe('lead() with retry', () => {
     await leading;
   });
 
-  test('on three nodes of which one cannot do the work: another one works, and the first is ready once it can', async () => {
+  test('with retry, another node takes over failed work, and the first can lead again once it has recovered', async () => {
     const sim = new Sim();
     const { leader, followers } = await sim.elect();
     let isBroken = true;
@@ -369,7 +372,7 @@ describe('lead() with retry', () => {
     expect(isWorking(leader)).toBe(true);
   });
 
-  test('its signal, aborted during a pause, ends it', async () => {
+  test('aborting the signal during a backoff rejects lead() and ends the retries', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const abort = new AbortController();
@@ -390,7 +393,7 @@ describe('lead() with retry', () => {
     [{ retry: { firstPauseMs: '1s' } }, 'retry.firstPauseMs is "1s": milliseconds, from 1'],
     [{ retry: { firstPauseMs: 500, longestPauseMs: 100 } }, 'retry.longestPauseMs is 100: milliseconds, from 500'],
     [{ retry: { pauseMs: 5 } }, 'retry.pauseMs is not an option'],
-  ])('refuses %j, and says first what is wrong', async (options, message) => {
+  ])('lead() rejects the options %j, with a message that starts with the mistake', async (options, message) => {
     const sim = new Sim(['a']);
     const { node } = await sim.start('a');
     const given: object = options;
@@ -401,10 +404,10 @@ describe('lead() with retry', () => {
   });
 });
 
-describe('AbortSignal of lead()', () => {
+describe('the signal option of lead()', () => {
   const reason = new Error('enough');
 
-  test('aborted already: rejects, the work never runs', async () => {
+  test('lead() with an aborted signal rejects, and never runs the work', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const job = new Job(leader);
@@ -413,7 +416,7 @@ describe('AbortSignal of lead()', () => {
     expect(job.runs).toEqual([]);
   });
 
-  test('aborted by the work as it begins: rejects once the work has returned', async () => {
+  test('lead() rejects with the abort reason if the work aborts the signal as it starts', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const abort = new AbortController();
@@ -421,7 +424,7 @@ describe('AbortSignal of lead()', () => {
     await expect(sim.run(leading)).rejects.toBe(reason);
   });
 
-  test('of another library, which only looks like one of Node: ends the call too', async () => {
+  test('an AbortSignal lookalike from another library also aborts lead()', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const signal = Object.assign(new EventTarget(), {
@@ -439,7 +442,7 @@ describe('AbortSignal of lead()', () => {
     await rejected;
   });
 
-  test('shared by dozens of calls: Node warns of no leak, and all of them end', async () => {
+  test('one signal aborts 24 lead() calls, without a warning about leaked listeners', async () => {
     const warnings = recordWarnings();
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
@@ -453,7 +456,7 @@ describe('AbortSignal of lead()', () => {
     expect(await warnings()).toEqual([]);
   });
 
-  test('aborted while the work runs: rejects after the work has returned; the node goes on leading', async () => {
+  test('an abort while the work runs rejects lead() after the work has returned, and the node keeps leading', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const job = new Job(leader, 300);
@@ -471,7 +474,7 @@ describe('AbortSignal of lead()', () => {
     });
   });
 
-  test('aborted while not leading: rejects, and the work does not run at the next leadership', async () => {
+  test('an abort on a follower rejects lead(), and the work does not run when the node is elected', async () => {
     const sim = new Sim(['a']);
     const member = await sim.start('a');
     const job = new Job(member);
@@ -485,25 +488,25 @@ describe('AbortSignal of lead()', () => {
   });
 });
 
-describe('draining: leadership is handed over', () => {
-  test('only once the work has ended, lease held all the while: the successor’s work begins after it, at once', async () => {
+describe('draining the work before a handover', () => {
+  test("a transfer holds the lease until the work has returned, and the successor's work starts within 20 ms", async () => {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     const [mine, theirs] = [new Job(leader, 1200), new Job(heir)];
     void leader.node.lead(mine.work);
     void heir.node.lead(theirs.work);
     await sim.clock.advance(500);
-    const handing = leader.node.transfer({ to: heir.node.id });
+    const handover = leader.node.transfer({ to: heir.node.id });
     await sim.clock.advance(1199);
     expect({ mineLeads: leader.node.isLeader(), theirs: theirs.runs }).toEqual({ mineLeads: true, theirs: [] });
-    await sim.run(handing);
+    await sim.run(handover);
     await sim.clock.advanceUntil(() => theirs.isRunning, 100);
     const gapMs = (theirs.runs[0]?.fromMs ?? 0) - (mine.runs[0]?.untilMs ?? 0);
     expect(gapMs).toBeGreaterThan(0);
     expect(gapMs).toBeLessThan(20);
   });
 
-  test('isLeader() of the work stays true until it has ended, though its signal has aborted', async () => {
+  test("the work's isLeader() stays true while it drains, although its signal has aborted", async () => {
     const sim = new Sim();
     const { leader } = await sim.elect();
     const answers: boolean[] = [];
@@ -519,7 +522,7 @@ describe('draining: leadership is handed over', () => {
     expect(answers).toEqual(Array.from({ length: 10 }, () => true));
   });
 
-  test('after drainTimeoutMs all the same, which is reported; from then on isLeader() of the work is false', async () => {
+  test("after drainTimeoutMs, a transfer proceeds and reports WORK_FAILED, and the work's isLeader() turns false", async () => {
     const sim = new Sim();
     const { leader } = await sim.elect(() => ({ drainTimeoutMs: 400 }));
     let isLeader: (() => boolean) | undefined;
@@ -528,17 +531,17 @@ describe('draining: leadership is handed over', () => {
       return new Promise(() => undefined);
     });
     await sim.clock.advance(10);
-    const handing = leader.node.transfer();
+    const handover = leader.node.transfer();
     await sim.clock.advance(399);
     expect(isLeader?.()).toBe(true);
-    await sim.run(handing);
+    await sim.run(handover);
     expect(isLeader?.()).toBe(false);
     expect(leader.told.errors).toMatchObject([
       { code: 'WORK_FAILED', message: expect.stringContaining('drainTimeoutMs (400)') },
     ]);
   });
 
-  test('lead() that is called while it drains waits for the next leadership', async () => {
+  test('work registered during a drain waits until the node is elected again', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     const [old, late] = [new Job(leader, 300), new Job(leader)];
@@ -553,7 +556,7 @@ describe('draining: leadership is handed over', () => {
     expect(late.terms).toEqual([2]);
   });
 
-  test('and there is no heir any more when it has ended: NO_HEIR, leadership stays, the work begins again', async () => {
+  test('if the successor crashes during the drain, transfer() rejects with NO_HEIR and the leader restarts its work', async () => {
     const sim = new Sim(['a', 'b', 'c']);
     const { leader, heir, other } = await sim.elect((id) => ({ priority: id === 'a' ? 9 : 1 }));
     const job = new Job(leader, 1000);
@@ -561,43 +564,43 @@ describe('draining: leadership is handed over', () => {
     void leader.node.lead(job.work);
     void leader.node.lead(({ term }) => void done.push(term));
     await sim.clock.advance(300);
-    const handing = leader.node.transfer({ to: heir.node.id });
-    const refused = expect(handing).rejects.toMatchObject({
+    const handover = leader.node.transfer({ to: heir.node.id });
+    const rejected = expect(handover).rejects.toMatchObject({
       code: 'NO_HEIR',
       message: expect.stringContaining(heir.node.id),
     });
     await sim.clock.advance(100);
     sim.crash(heir.node.id);
-    await sim.run(handing.catch(() => undefined));
-    await refused;
+    await sim.run(handover.catch(() => undefined));
+    await rejected;
     await sim.clock.advance(10);
     expect({ isLeader: leader.node.isLeader(), terms: job.terms, running: job.isRunning }).toEqual({
       isLeader: true,
       terms: [1, 1],
       running: true,
     });
-    // Work that had returned by itself was done for this term, and is not begun again.
+    // Work that had already returned is done for this term, and is not restarted.
     expect(done).toEqual([1]);
     expect(other.node.leader).toBe(leader.node.id);
   });
 
-  test('likewise when the work outlives drainTimeoutMs: it begins again once it has returned, in the same term', async () => {
+  test('after a failed transfer, work that outlasts drainTimeoutMs restarts in the same term once it has returned', async () => {
     const sim = new Sim();
     const { leader, followers } = await sim.elect((id) => ({ priority: id === 'a' ? 9 : 1, drainTimeoutMs: 300 }));
     const job = new Job(leader, 1000);
     void leader.node.lead(job.work);
     await sim.clock.advance(300);
     const [gone] = followers;
-    const refused = expect(leader.node.transfer({ to: gone?.node.id })).rejects.toMatchObject({ code: 'NO_HEIR' });
+    const rejected = expect(leader.node.transfer({ to: gone?.node.id })).rejects.toMatchObject({ code: 'NO_HEIR' });
     sim.crash(gone?.node.id ?? '');
     await sim.clock.advance(310);
-    await refused;
+    await rejected;
     expect({ isLeader: leader.node.isLeader(), terms: job.terms }).toEqual({ isLeader: true, terms: [1] });
     await sim.clock.advance(700);
     expect({ terms: job.terms, running: job.isRunning }).toEqual({ terms: [1, 1], running: true });
   });
 
-  test('asked for twice at once is one hand-over, and both hear of the successor', async () => {
+  test('concurrent transfer() and stepDown() calls share one handover, and each transfer() resolves with the successor', async () => {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     void leader.node.lead(new Job(leader, 200).work);
@@ -607,18 +610,18 @@ describe('draining: leadership is handed over', () => {
     expect(leader.told.changes.filter(({ from }) => from === 'LEADER')).toHaveLength(1);
   });
 
-  test('and the lease is lost meanwhile: the work was told, and transfer() resolves with who leads', async () => {
+  test('if the lease is lost during the drain, transfer() resolves with the new leader', async () => {
     const sim = new Sim();
     const { leader, followers } = await sim.elect();
     const job = new Job(leader, 3000);
     void leader.node.lead(job.work);
     await sim.clock.advance(300);
-    const handing = leader.node.transfer();
+    const handover = leader.node.transfer();
     await sim.clock.advance(10);
     sim.network.isolate(leader.node.id);
     await sim.clock.advanceUntil(() => followers.some(({ node }) => node.isLeader()), 5000);
     sim.network.heal();
-    expect(await sim.run(handing)).toBe(followers.find(({ node }) => node.isLeader())?.node.id);
+    expect(await sim.run(handover)).toBe(followers.find(({ node }) => node.isLeader())?.node.id);
     expect(job.terms).toEqual([1]);
   });
 });

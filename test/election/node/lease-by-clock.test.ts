@@ -1,19 +1,19 @@
 /**
- * Rule 8: a node stops showing LEADER at the instant the lease runs out, first by the clock at every question, then by
- * event.
+ * Rule 8: a node stops showing LEADER at the instant its lease expires. Every getter checks the clock, and the event
+ * follows later.
  */
 import { describe, expect, test } from 'vitest';
-import type { Clock, Timer } from '../../../src/runtime/clock.js';
-import { NodeClock } from '../../../src/testing/clock/node-clock.js';
-import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { JumpingClock } from './jumping-clock.js';
-import { type Member, Sim } from './sim.js';
+import type { Clock, Timer } from '../../../src/runtime/clock.ts';
+import { NodeClock } from '../../../src/testing/clock/node-clock.ts';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
+import { JumpingClock } from './jumping-clock.ts';
+import { type Member, Sim } from './sim.ts';
 
-/** 500 ms and a drift of 0.05. */
+/** The lease for an electionTimeoutMinMs of 500 and a maxClockDrift of 0.05. */
 const LEASE_MS = (500 * 0.95) / 1.05;
 
-/** Three nodes of which `a` is sure to lead, on a clock that can leap. */
-async function leaderThatLeaps(): Promise<{ sim: Sim; clock: JumpingClock; leader: Member }> {
+/** Elects `a`, whose clock can jump. The other two nodes are witnesses. */
+async function leaderWithJumpingClock(): Promise<{ sim: Sim; clock: JumpingClock; leader: Member }> {
   const sim = new Sim();
   const clock = new JumpingClock(sim.clock);
   const { leader } = await sim.elect((id) => (id === 'a' ? { clock } : { priority: 0 }));
@@ -22,11 +22,11 @@ async function leaderThatLeaps(): Promise<{ sim: Sim; clock: JumpingClock; leade
 }
 
 describe('the event loop of a leader was blocked past the lease', () => {
-  test('the first question is answered no, whatever it is, before any timer or message had its turn', async () => {
-    const { clock, leader } = await leaderThatLeaps();
+  test('every getter shows an expired lease immediately, before any timer or message is handled', async () => {
+    const { clock, leader } = await leaderWithJumpingClock();
     const { node, told } = leader;
     const token = node.fencingToken;
-    const told0 = told.changes.length;
+    const changesBefore = told.changes.length;
     expect({ isLeader: node.isLeader(), token }).toEqual({ isLeader: true, token: node.term });
     clock.jump(LEASE_MS + 1);
     expect({
@@ -42,24 +42,24 @@ describe('the event loop of a leader was blocked past the lease', () => {
       token: undefined,
       status: { isLeader: false, state: 'FOLLOWER', leader: undefined, leaseLeftMs: 0 },
     });
-    expect(told.changes.length).toBe(told0);
+    expect(told.changes.length).toBe(changesBefore);
   });
 
-  test('the next thing told is the loss, even though answers that would prolong the lease are already there', async () => {
-    const { sim, clock, leader } = await leaderThatLeaps();
+  test('the first state change after a block past the lease is the loss of leadership', async () => {
+    const { sim, clock, leader } = await leaderWithJumpingClock();
     const { node, told } = leader;
     const before = told.changes.length;
-    const answers: boolean[] = [];
-    node.on('stateChange', () => answers.push(node.isLeader()));
-    // A heartbeat has just left, its answers are under way; then the loop blocks.
+    const isLeaderResults: boolean[] = [];
+    node.on('stateChange', () => isLeaderResults.push(node.isLeader()));
+    // The event loop blocks just after a heartbeat was sent, while the responses are in flight.
     clock.jump(LEASE_MS + 1);
     await sim.clock.advanceUntil(() => told.changes.length > before, 200);
     expect(told.changes[before]).toMatchObject({ from: 'LEADER', to: 'FOLLOWER', reason: 'leaseExpired' });
-    expect(answers[0]).toBe(false);
+    expect(isLeaderResults[0]).toBe(false);
   });
 
-  test('work asks isLeader() and is told no before its signal has aborted', async () => {
-    const { sim, clock, leader } = await leaderThatLeaps();
+  test("the work's isLeader() returns false when the lease expires, before its signal aborts", async () => {
+    const { sim, clock, leader } = await leaderWithJumpingClock();
     let ask: (() => boolean) | undefined;
     let signal: AbortSignal | undefined;
     void leader.node.lead(async (leadership) => {
@@ -74,8 +74,8 @@ describe('the event loop of a leader was blocked past the lease', () => {
     await sim.clock.advanceUntil(() => signal?.aborted === true, 200);
   });
 
-  test('work does not begin under lead() when the lease is over and nobody has been told', async () => {
-    const { sim, clock, leader } = await leaderThatLeaps();
+  test('lead() starts no work after the lease has expired, even if the loss is not reported yet', async () => {
+    const { sim, clock, leader } = await leaderWithJumpingClock();
     clock.jump(LEASE_MS + 1);
     const terms: number[] = [];
     const { term } = leader.node;
@@ -84,15 +84,15 @@ describe('the event loop of a leader was blocked past the lease', () => {
     expect(terms).not.toContain(term);
   });
 
-  test('transfer() is refused with NOT_LEADER, stepDown() does nothing', async () => {
-    const { sim, clock, leader } = await leaderThatLeaps();
+  test('after the lease has expired, transfer() rejects with NOT_LEADER and stepDown() resolves', async () => {
+    const { sim, clock, leader } = await leaderWithJumpingClock();
     clock.jump(LEASE_MS + 1);
     await expect(leader.node.transfer()).rejects.toMatchObject({ code: 'NOT_LEADER' });
     await sim.run(leader.node.stepDown());
   });
 
-  test('close() tells the loss before CLOSED', async () => {
-    const { sim, clock, leader } = await leaderThatLeaps();
+  test('close() reports an expired lease before CLOSED', async () => {
+    const { sim, clock, leader } = await leaderWithJumpingClock();
     clock.jump(LEASE_MS + 1);
     await sim.run(leader.node.close());
     expect(leader.told.changes.slice(-2)).toMatchObject([
@@ -101,8 +101,8 @@ describe('the event loop of a leader was blocked past the lease', () => {
     ]);
   });
 
-  test('just within the lease it goes on leading', async () => {
-    const { sim, clock, leader } = await leaderThatLeaps();
+  test('a leader keeps leading after a block that ends just within the lease', async () => {
+    const { sim, clock, leader } = await leaderWithJumpingClock();
     clock.jump(LEASE_MS - 150);
     expect(leader.node.isLeader()).toBe(true);
     await sim.clock.advance(2000);
@@ -111,8 +111,8 @@ describe('the event loop of a leader was blocked past the lease', () => {
 });
 
 describe('the machine of a leader was suspended', () => {
-  test('wall time alone ends the lease at the first question, then the loss is told', async () => {
-    const { sim, clock, leader } = await leaderThatLeaps();
+  test('a jump of wall time alone ends the lease immediately, and the loss is reported afterwards', async () => {
+    const { sim, clock, leader } = await leaderWithJumpingClock();
     clock.jumpWall(60_000);
     expect({ isLeader: leader.node.isLeader(), state: leader.node.state }).toEqual({
       isLeader: false,
@@ -122,14 +122,14 @@ describe('the machine of a leader was suspended', () => {
     expect(leader.told.changes.find(({ from }) => from === 'LEADER')).toMatchObject({ reason: 'leaseExpired' });
   });
 
-  test('for less than the lease: what was slept away is gone from what status() says is left', async () => {
-    const { clock, leader } = await leaderThatLeaps();
+  test('a suspension shorter than the lease is subtracted from status().leaseLeftMs', async () => {
+    const { clock, leader } = await leaderWithJumpingClock();
     const before = leader.node.status().leaseLeftMs;
     clock.jumpWall(200);
     expect(leader.node.status()).toMatchObject({ isLeader: true, leaseLeftMs: before - 200 });
   });
 
-  test('asleep for a minute while another leads: no question is answered yes by both', async () => {
+  test('a leader that was replaced during a minute of suspension does not claim leadership when it resumes', async () => {
     const sim = new Sim();
     const { leader, followers } = await sim.elect();
     leader.clock.suspend();
@@ -142,7 +142,7 @@ describe('the machine of a leader was suspended', () => {
   });
 });
 
-/** A clock on which an overdue timer acts at once, before messages that have already arrived. */
+/** A clock that runs an overdue timer immediately, before messages that have already arrived. */
 class HastyClock implements Clock {
   readonly isSimulated = true;
   readonly #base: NodeClock;
@@ -167,8 +167,8 @@ class HastyClock implements Clock {
 }
 
 describe('the event loop of a follower was blocked for 600 ms (docs/internals/election.md, section 2)', () => {
-  /** Blocks the heir, which waits the shortest; resolves with the states that it took. */
-  async function blockHeir(makeClock: (base: NodeClock) => Clock): Promise<readonly string[]> {
+  /** Blocks the designated successor, which has the shortest timeout. Resolves with the states that it entered. */
+  async function blockSuccessor(makeClock: (base: NodeClock) => Clock): Promise<readonly string[]> {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     const { id } = heir.node;
@@ -191,30 +191,31 @@ describe('the event loop of a follower was blocked for 600 ms (docs/internals/el
     return follower.told.changes.slice(before).map(({ to }) => to);
   }
 
-  test('the heartbeats that came meanwhile go first: it stays a follower', async () => {
-    expect(await blockHeir((base) => base)).toEqual([]);
+  test('a blocked follower reads pending heartbeats before its election timeout, and stays a follower', async () => {
+    expect(await blockSuccessor((base) => base)).toEqual([]);
   });
 
-  test('mutant: acting on the timer at once makes a false election', async () => {
-    expect(await blockHeir((base) => new HastyClock(base))).toContain('PRE_CANDIDATE');
+  test('mutant: a follower that handles its timeout before pending heartbeats campaigns against a healthy leader', async () => {
+    expect(await blockSuccessor((base) => new HastyClock(base))).toContain('PRE_CANDIDATE');
   });
 });
 
-describe('a block of 600 ms begins between a timer and its look at the clock (docs/internals/election.md, section 2)', () => {
-  /** Blocks one node. At the end of the block it looks at the clock, and has not read its messages yet. */
-  async function blockBeforeLook(
+describe('a block of 600 ms starts after a timer fires, before the clock is read (docs/internals/election.md, section 2)', () => {
+  /** Blocks one node. When the block ends, the node reads the clock before it has read its messages. */
+  async function blockBeforeClockRead(
     id: string,
     atStart: (sim: Sim) => void = () => undefined,
   ): Promise<{ sim: Sim; member: Member; resume: () => void }> {
     const sim = new Sim();
     const base = new NodeClock(sim.clock);
-    let block: ((look: () => void) => void) | undefined;
+    let block: ((readClock: () => void) => void) | undefined;
     const clock: Clock = {
       isSimulated: true,
       nowMs: () => base.nowMs(),
       wallMs: () => base.wallMs(),
       setTimer: (delayMs, callback) => base.setTimer(delayMs, callback),
-      afterPendingInput: (look) => base.afterPendingInput(() => (block === undefined ? look() : block(look))),
+      afterPendingInput: (readClock) =>
+        base.afterPendingInput(() => (block === undefined ? readClock() : block(readClock))),
     };
     await sim.elect((each) => ({
       ...(each === 'c' && { priority: 0 }),
@@ -226,7 +227,7 @@ describe('a block of 600 ms begins between a timer and its look at the clock (do
     if (sim.elected.leader.node.id !== 'a') await sim.run(sim.elected.leader.node.stepDown());
     await sim.clock.advance(1000);
     expect(sim.elected.leader.node.id).toBe('a');
-    const look = await sim.run(
+    const readClock = await sim.run(
       new Promise<() => void>((resolve) => {
         block = (held) => {
           block = undefined;
@@ -239,26 +240,26 @@ describe('a block of 600 ms begins between a timer and its look at the clock (do
     await sim.clock.advance(600);
     const member = sim.member(id);
     member.told.changes.length = 0;
-    look();
+    readClock();
     return { sim, member, resume: () => base.resume() };
   }
 
-  test('a follower reads the heartbeats that came meanwhile, and stays a follower', async () => {
-    const { sim, member, resume } = await blockBeforeLook('b');
+  test('a follower blocked just before it reads the clock handles pending heartbeats, and stays a follower', async () => {
+    const { sim, member, resume } = await blockBeforeClockRead('b');
     resume();
     await sim.clock.advance(300);
     expect(member.told.changes).toEqual([]);
   });
 
-  test('a follower whose leader is gone stands for election all the same', async () => {
-    const { sim, member, resume } = await blockBeforeLook('b', (world) => world.crash('a'));
+  test('a follower blocked just before it reads the clock still campaigns if the leader has crashed', async () => {
+    const { sim, member, resume } = await blockBeforeClockRead('b', (world) => world.crash('a'));
     expect(member.told.changes).toEqual([]);
     resume();
     await sim.clock.advanceUntil(() => member.node.isLeader(), 5000);
   });
 
-  test('a leader does not wait for another turn', async () => {
-    const { member, resume } = await blockBeforeLook('a');
+  test('a leader blocked just before it reads the clock steps down without waiting for pending input', async () => {
+    const { member, resume } = await blockBeforeClockRead('a');
     expect(member.told.changes).toMatchObject([{ from: 'LEADER', reason: 'leaseExpired' }]);
     resume();
   });

@@ -1,39 +1,40 @@
 /**
- * A write that fails gives no vote and no leadership. The node follows on, and tries again (docs/internals/election.md, section 5).
+ * A failed write grants no vote and no leadership. The node remains a follower, and retries
+ * (docs/internals/election.md, section 5).
  */
 import { describe, expect, test } from 'vitest';
-import { GraftError } from '../../../src/base/errors.js';
-import type { Message } from '../../../src/base/messages.js';
-import { parseNodeId } from '../../../src/base/names.js';
-import { decodeFrame } from '../../../src/election/wire/codec.js';
-import { FaultyLog } from './faulty-log.js';
-import { type Member, Sim } from './sim.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import type { Message } from '../../../src/base/messages.ts';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { decodeFrame } from '../../../src/election/wire/codec.ts';
+import { FaultyLog } from './faulty-log.ts';
+import { type Member, Sim } from './sim.ts';
 
-/** `a`, which alone may lead, and `b`, a witness with a disk that fails or hangs. */
+/** Starts `b`, a witness whose disk can fail or hang. Only `a`, which the test starts, can lead. */
 async function pair(): Promise<{ sim: Sim; voter: Member; log: FaultyLog; said: Message[] }> {
   const sim = new Sim(['a', 'b']);
   const log = new FaultyLog();
-  const said: Message[] = [];
+  const sent: Message[] = [];
   sim.network.tap(({ kind, from, bytes }) => {
-    if (kind === 'sent' && from === 'b') said.push(decodeFrame(bytes));
+    if (kind === 'sent' && from === 'b') sent.push(decodeFrame(bytes));
   });
   const voter = await sim.start('b', { log, priority: 0 });
-  // The wait of a new log is over, and written.
+  // Let the startup wait of a new log end, and its end be persisted.
   await sim.clock.advance(1500);
-  return { sim, voter, log, said };
+  return { sim, voter, log, said: sent };
 }
 
-const grants = (said: readonly Message[]): readonly Message[] =>
-  said.filter((message) => message.kind === 'voteResponse' && message.granted && !message.preVote);
+const grants = (sent: readonly Message[]): readonly Message[] =>
+  sent.filter((message) => message.kind === 'voteResponse' && message.granted && !message.preVote);
 
 describe('the disk of a voter fails', () => {
-  test('its vote is not given, LOG_WRITE_FAILED is reported once a second; when it is back, it votes', async () => {
-    const { sim, voter, log, said } = await pair();
+  test('a voter grants no vote while its disk fails, reports LOG_WRITE_FAILED once a second, and votes after recovery', async () => {
+    const { sim, voter, log, said: sent } = await pair();
     const full = new Error('ENOSPC');
     log.fail(full);
     const candidate = await sim.start('a');
     await sim.clock.advance(5000);
-    expect({ grants: grants(said), leads: candidate.node.isLeader() }).toEqual({ grants: [], leads: false });
+    expect({ grants: grants(sent), leads: candidate.node.isLeader() }).toEqual({ grants: [], leads: false });
     expect(voter.told.errors[0]).toMatchObject({ code: 'LOG_WRITE_FAILED', cause: full });
     expect(voter.told.codes.length).toBeLessThanOrEqual(5);
     expect(voter.told.errors.at(-1)?.message).toMatch(/and \d+ more since the last report/);
@@ -42,7 +43,7 @@ describe('the disk of a voter fails', () => {
     expect(log.saved.at(-1)).toMatchObject({ term: candidate.node.term, votedFor: 'a' });
   });
 
-  test('an error of the log itself is reported as it is', async () => {
+  test('a GraftError from the log is reported unchanged', async () => {
     const { sim, voter, log } = await pair();
     const failure = new GraftError('LOG_WRITE_FAILED', 'log x could not be written');
     log.fail(failure);
@@ -51,7 +52,7 @@ describe('the disk of a voter fails', () => {
     expect(voter.told.errors[0]).toBe(failure);
   });
 
-  test('it follows on: it knows the leader that the others elect', async () => {
+  test('a voter whose disk fails still follows the leader that the others elect', async () => {
     const sim = new Sim();
     const log = new FaultyLog();
     const voter = await sim.start('c', { log });
@@ -69,7 +70,7 @@ describe('the disk of a voter fails', () => {
     });
   });
 
-  test('a leader that hears of a newer term tells its loss though the write of it fails', async () => {
+  test('a leader that receives a newer term steps down even if the term cannot be saved', async () => {
     const sim = new Sim();
     const log = new FaultyLog();
     const { leader } = await sim.elect((id) => (id === 'a' ? { log } : { priority: 0 }));
@@ -78,7 +79,7 @@ describe('the disk of a voter fails', () => {
     expect(leader.told.changes.at(-1)).toMatchObject({ from: 'LEADER', reason: 'newerTerm', term: 1 });
   });
 
-  test('of the only voter: it never leads, and leads once the disk is back', async () => {
+  test('the only voter does not lead while its disk fails, and leads once the disk recovers', async () => {
     const sim = new Sim(['a']);
     const log = new FaultyLog();
     const { node, told } = await sim.start('a', { log });
@@ -91,12 +92,12 @@ describe('the disk of a voter fails', () => {
 });
 
 describe('the disk of a voter hangs', () => {
-  test('the vote is not given until the write has ended', async () => {
-    const { sim, log, said } = await pair();
+  test('a vote is not granted until its write has finished', async () => {
+    const { sim, log, said: sent } = await pair();
     log.hang();
     const candidate = await sim.start('a');
     await sim.clock.advance(10_000);
-    expect({ writing: log.saving, grants: grants(said), leads: candidate.node.isLeader() }).toEqual({
+    expect({ writing: log.saving, grants: grants(sent), leads: candidate.node.isLeader() }).toEqual({
       writing: 1,
       grants: [],
       leads: false,
@@ -105,12 +106,12 @@ describe('the disk of a voter hangs', () => {
     await sim.clock.advanceUntil(() => candidate.node.isLeader(), 5000);
   });
 
-  test('a second candidate of the term that asks while the first vote is being written is refused (liferaft)', async () => {
+  test('a second candidate in the same term is rejected while the first vote is being written (liferaft)', async () => {
     const sim = new Sim(['a', 'b', 'c']);
     const log = new FaultyLog();
-    const said: Message[] = [];
+    const sent: Message[] = [];
     sim.network.tap(({ kind, from, bytes }) => {
-      if (kind === 'sent' && from === 'b') said.push(decodeFrame(bytes));
+      if (kind === 'sent' && from === 'b') sent.push(decodeFrame(bytes));
     });
     await sim.start('b', { log, priority: 0 });
     await sim.clock.advance(1500);
@@ -128,36 +129,36 @@ describe('the disk of a voter hangs', () => {
       });
       await sim.clock.advance(100);
     }
-    expect(grants(said)).toEqual([]);
+    expect(grants(sent)).toEqual([]);
     log.heal();
     await sim.clock.advance(100);
-    const answers = said.filter(
+    const responses = sent.filter(
       (message) => message.kind === 'voteResponse' && message.round === 1 && !message.preVote,
     );
-    // Of the two answers to a, the second has taken the place of the first.
-    expect(answers.map((message) => message.kind === 'voteResponse' && message.granted)).toEqual([false, true]);
+    // The second response to `a` has replaced the first.
+    expect(responses.map((message) => message.kind === 'voteResponse' && message.granted)).toEqual([false, true]);
     expect(log.saved.at(-1)).toMatchObject({ term: 9, votedFor: 'a' });
   });
 
-  test('of a candidate: it asks nobody, and goes from no term to the next', async () => {
+  test('a candidate whose write hangs sends no vote request, and stays in its old term', async () => {
     const sim = new Sim(['a', 'b']);
     const log = new FaultyLog();
-    const asked: string[] = [];
+    const sentKinds: string[] = [];
     sim.network.tap(({ kind, from, bytes }) => {
-      if (kind === 'sent' && from === 'a') asked.push(decodeFrame(bytes).kind);
+      if (kind === 'sent' && from === 'a') sentKinds.push(decodeFrame(bytes).kind);
     });
     await sim.start('b', { priority: 0 });
     const { node, told } = await sim.start('a', { log });
     log.hang();
     await sim.clock.advance(5000);
-    expect(asked).not.toContain('voteRequest');
+    expect(sentKinds).not.toContain('voteRequest');
     expect({ term: node.term, leads: node.isLeader() }).toEqual({ term: 0, leads: false });
     log.heal();
     await sim.clock.advanceUntil(() => node.isLeader(), 5000);
     expect(told.path.slice(-2)).toEqual(['CANDIDATE', 'LEADER']);
   });
 
-  test('a leader that hears of a newer term tells its loss at once, and its work is stopped, before the write ends', async () => {
+  test('a leader that receives a newer term steps down and aborts its work before the term is saved', async () => {
     const sim = new Sim();
     const log = new FaultyLog();
     const { leader } = await sim.elect((id) => (id === 'a' ? { log } : { priority: 0 }));
@@ -176,8 +177,8 @@ describe('the disk of a voter hangs', () => {
     log.heal();
   });
 
-  test('it goes on hearing who leads, reports it once, and answers only the newest heartbeat when the write has ended', async () => {
-    const { sim, voter, log, said } = await pair();
+  test('a voter whose write hangs follows the leader, reports the hang once, and then responds only to the newest heartbeat', async () => {
+    const { sim, voter, log, said: sent } = await pair();
     log.hang();
     const leader = parseNodeId('a');
     const heartbeat = (round: number): Message => ({
@@ -188,17 +189,17 @@ describe('the disk of a voter hangs', () => {
       heir: undefined,
       incarnation: 7,
     });
-    said.length = 0;
+    sent.length = 0;
     for (let round = 1; round <= 60; round += 1) {
       sim.inject('b', heartbeat(round));
       await sim.clock.advance(100);
     }
-    expect({ term: voter.node.term, leader: voter.node.leader, said }).toEqual({ term: 5, leader, said: [] });
+    expect({ term: voter.node.term, leader: voter.node.leader, said: sent }).toEqual({ term: 5, leader, said: [] });
     expect(voter.told.errors).toMatchObject([{ code: 'LOG_WRITE_HANGS' }]);
     expect(voter.node.status().errors).toEqual({ LOG_WRITE_HANGS: 1 });
     log.heal();
     await sim.clock.advance(10);
-    expect(said).toMatchObject([{ kind: 'heartbeatResponse', round: 60 }]);
+    expect(sent).toMatchObject([{ kind: 'heartbeatResponse', round: 60 }]);
   });
 });
 

@@ -1,10 +1,10 @@
 /** Writes of term and vote, one at a time, and the messages that wait for them (rule 1; docs/internals/election.md, section 2). */
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { GraftError } from '../../../src/base/errors.js';
-import { parseNodeId } from '../../../src/base/names.js';
-import type { Persist, Sending } from '../../../src/election/core/effects.js';
-import { LogWriter, type WriteEnd } from '../../../src/election/node/log-writer.js';
-import { heartbeatResponse, preVoteRefusal, voteGrant } from '../core/electors.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import { parseNodeId } from '../../../src/base/names.ts';
+import type { Persist, Sending } from '../../../src/election/core/effects.ts';
+import { LogWriter, type WriteEnd } from '../../../src/election/node/log-writer.ts';
+import { heartbeatResponse, preVoteRefusal, voteGrant } from '../core/electors.ts';
 
 interface Write {
   readonly state: Persist;
@@ -43,19 +43,19 @@ beforeEach(() => {
 });
 
 const term = (write: number): Persist => ({ kind: 'persist', write, term: write, votedFor: undefined, isNew: false });
-const answer = (to: string, round: number, after: number): Sending => ({
+const response = (to: string, round: number, after: number): Sending => ({
   ...{ kind: 'send', to: parseNodeId(to), after },
   message: heartbeatResponse({ term: 5, voter: 'a', round }),
 });
 
-/** Lets promises that are settled be noticed. */
+/** Lets the callbacks of settled promises run. */
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('a message', () => {
-  test('that waits for no write, or for one that has ended, leaves at once; the others when theirs has ended', async () => {
+  test('a message is sent as soon as the write that it waits for has finished, or immediately if there is none', async () => {
     writer.write(term(1));
     writer.write(term(2));
-    const [free, first, second] = [answer('b', 1, 0), answer('c', 2, 1), answer('d', 3, 2)];
+    const [free, first, second] = [response('b', 1, 0), response('c', 2, 1), response('d', 3, 2)];
     for (const sending of [free, first, second]) writer.sendWhenDurable(sending);
     expect(sent).toEqual([free]);
     writes[0]?.end();
@@ -67,23 +67,23 @@ describe('a message', () => {
     expect(sent).toEqual([free, first, second, first]);
   });
 
-  test('takes the place of an older one of its kind to the same node, and of no other', async () => {
+  test('a queued message replaces only an older one of the same kind to the same node', async () => {
     writer.write(term(1));
-    for (let round = 1; round <= 5000; round++) writer.sendWhenDurable(answer('b', round, 1));
+    for (let round = 1; round <= 5000; round++) writer.sendWhenDurable(response('b', round, 1));
     const others: readonly Sending[] = [
-      answer('c', 1, 1),
+      response('c', 1, 1),
       { kind: 'send', to: parseNodeId('b'), after: 1, message: voteGrant({ term: 5 }) },
       { kind: 'send', to: parseNodeId('b'), after: 1, message: preVoteRefusal({ term: 5 }) },
     ];
     for (const sending of others) writer.sendWhenDurable(sending);
     writes[0]?.end();
     await settled();
-    expect(sent).toEqual([answer('b', 5000, 1), ...others]);
+    expect(sent).toEqual([response('b', 5000, 1), ...others]);
   });
 
-  test('is lost where more than 1024 wait, to ids that somebody has made up', async () => {
+  test('at most 1024 messages are queued, however many node ids they are addressed to', async () => {
     writer.write(term(1));
-    for (let id = 0; id < 5000; id++) writer.sendWhenDurable(answer(`x${id}`, 1, 1));
+    for (let id = 0; id < 5000; id++) writer.sendWhenDurable(response(`x${id}`, 1, 1));
     writes[0]?.end();
     await settled();
     expect(sent).toHaveLength(1024);
@@ -91,10 +91,10 @@ describe('a message', () => {
 });
 
 describe('a write', () => {
-  test('is made one at a time, and of those that are asked for meanwhile only the newest', async () => {
+  test('one write is in flight at a time, and only the newest of those requested meanwhile is performed', async () => {
     for (const write of [1, 2, 3, 4]) writer.write(term(write));
     expect(writes.map(({ state }) => state.write)).toEqual([1]);
-    writer.sendWhenDurable(answer('b', 1, 2));
+    writer.sendWhenDurable(response('b', 1, 2));
     writes[0]?.end();
     await settled();
     expect(writes.map(({ state }) => state.write)).toEqual([1, 4]);
@@ -104,10 +104,10 @@ describe('a write', () => {
     expect({ sent: sent.length, isIdle: writer.isIdle }).toEqual({ sent: 1, isIdle: true });
   });
 
-  test('that fails lets nothing out that waits, and makes no write after it: the rules ask anew', async () => {
+  test('a failed write drops the queued messages and the queued write, and notifies the elector', async () => {
     writer.write(term(1));
     writer.write(term(2));
-    for (const after of [1, 2]) writer.sendWhenDurable(answer('b', after, after));
+    for (const after of [1, 2]) writer.sendWhenDurable(response('b', after, after));
     writes[0]?.end(new Error('ENOSPC'));
     await settled();
     expect({ sent, ends, writes: writes.length }).toEqual({ sent: [], ends: [{ kind: 'persistFailed' }], writes: 1 });
@@ -117,7 +117,7 @@ describe('a write', () => {
     expect(sent).toEqual([]);
   });
 
-  test('that hangs is reported; one that has ended is not', async () => {
+  test('a write that hangs is reported, and a finished write is not', async () => {
     writer.write(term(1));
     writes[0]?.end();
     await settled();
@@ -127,9 +127,9 @@ describe('a write', () => {
     expect(reports).toMatchObject([{ code: 'LOG_WRITE_HANGS' }]);
   });
 
-  test('that ends after the node has closed is nothing to anybody', async () => {
+  test('a write that finishes after stop() sends no message and notifies nobody', async () => {
     writer.write(term(1));
-    writer.sendWhenDurable(answer('b', 1, 1));
+    writer.sendWhenDurable(response('b', 1, 1));
     writer.stop();
     writes[0]?.end();
     await settled();

@@ -1,14 +1,14 @@
-/** The option `logger`: with the real pino, with the real console, and with what goes wrong in a logger. */
+/** The `logger` option, with the real pino, the real console, and broken loggers. */
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';
 import { inspect } from 'node:util';
 import { pino } from 'pino';
 import { describe, expect, test, vi } from 'vitest';
-import type { LoggerLike } from '../../../src/runtime/logger.js';
-import { every, MemoryStore } from '../../schedule/stage.js';
-import { processWarnings, Sim } from './sim.js';
+import type { LoggerLike } from '../../../src/runtime/logger.ts';
+import { every, MemoryStore } from '../../schedule/stage.ts';
+import { processWarnings, Sim } from './sim.ts';
 
-/** A stream that keeps its text. */
+/** A stream that collects the text written to it. */
 function sink(): { readonly stream: Writable; text(): string } {
   let text = '';
   const stream = new Writable({
@@ -20,8 +20,8 @@ function sink(): { readonly stream: Writable; text(): string } {
   return { stream, text: () => text };
 }
 
-/** The life of a single voter: it is elected, hears something malformed, and closes. */
-async function live(logger: LoggerLike | undefined): Promise<Sim> {
+/** Runs a single voter, which is elected, receives a malformed message, and closes. */
+async function runVoter(logger: LoggerLike | undefined): Promise<Sim> {
   const sim = new Sim(['a']);
   const { node } = await sim.start('a', { logger, handler: {} });
   await sim.clock.advanceUntil(() => node.isLeader(), 5000);
@@ -32,9 +32,9 @@ async function live(logger: LoggerLike | undefined): Promise<Sim> {
 }
 
 describe('with pino', () => {
-  test('each line has its text as msg and the rest as fields, the error as err', async () => {
+  test('pino gets the text as `msg`, the error as `err`, and the rest as fields', async () => {
     const { stream, text } = sink();
-    await live(pino({ level: 'debug' }, stream));
+    await runVoter(pino({ level: 'debug' }, stream));
     const lines: readonly Record<string, unknown>[] = text()
       .trim()
       .split('\n')
@@ -58,34 +58,34 @@ describe('with pino', () => {
     });
   });
 
-  test("and the level that it is set to holds: at info, none of a candidate's steps", async () => {
+  test('pino at level info omits the steps of a campaign', async () => {
     const { stream, text } = sink();
-    await live(pino(stream));
+    await runVoter(pino(stream));
     expect(text()).toContain('CANDIDATE -> LEADER');
     expect(text()).not.toContain('PRE_CANDIDATE');
   });
 });
 
 describe('with console', () => {
-  test('each message is one line', async () => {
+  test('a console gets each message as one line', async () => {
     const [out, err] = [sink(), sink()];
-    await live(new Console({ stdout: out.stream, stderr: err.stream }));
+    await runVoter(new Console({ stdout: out.stream, stderr: err.stream }));
     const lines = `${out.text()}${err.text()}`.trimEnd().split('\n');
     expect(lines).toHaveLength(8);
     for (const line of lines) expect(line).toMatch(/^graft test\/a: /);
     expect(err.text()).toMatch(/^graft test\/a: MALFORMED_MESSAGE: /);
   });
 
-  test('the global one is a console too', async () => {
+  test('the global console works as a logger', async () => {
     const [info] = (['info', 'warn', 'debug'] as const).map((level) =>
       vi.spyOn(console, level).mockImplementation(() => undefined),
     );
-    await live(console);
+    await runVoter(console);
     expect(info).toHaveBeenCalledWith('graft test/a: CANDIDATE -> LEADER in term 1 (won)');
     vi.restoreAllMocks();
   });
 
-  test('what the user’s own code threw comes with where it threw', async () => {
+  test("an error thrown by the user's code is logged with its stack trace", async () => {
     const [out, err] = [sink(), sink()];
     const sim = new Sim(['a']);
     const { node } = await sim.start('a', { logger: new Console({ stdout: out.stream, stderr: err.stream }) });
@@ -99,7 +99,7 @@ describe('with console', () => {
   });
 });
 
-test('a logger with log in place of info, like that of NestJS, gets only the messages', async () => {
+test('a logger with log() in place of info(), as in NestJS, gets the messages without fields', async () => {
   const logger = {
     lines: [],
     debug() {},
@@ -111,7 +111,7 @@ test('a logger with log in place of info, like that of NestJS, gets only the mes
     },
     error() {},
   };
-  await live(logger);
+  await runVoter(logger);
   expect(logger.lines.slice(0, 3)).toEqual([
     ['log', 'graft test/a: CANDIDATE -> LEADER in term 1 (won)'],
     ['log', 'graft test/a: a leads in term 1'],
@@ -131,7 +131,7 @@ describe('what is logged', () => {
       },
     ],
   ])(
-    '%s gets the cause of a job’s error without its key and its bulk, and the record no cause',
+    "%s gets the causes of a job's error redacted and truncated, and the job's record stores none",
     async (_, loggerOf) => {
       const { stream, text } = sink();
       const [sim, store, errors] = [new Sim(['a']), new MemoryStore(), []];
@@ -154,7 +154,7 @@ describe('what is logged', () => {
     },
   );
 
-  test('a leadership that is lost against the will of its node is a warning', async () => {
+  test('an involuntary loss of leadership is logged as a warning', async () => {
     const { stream, text } = sink();
     const sim = new Sim();
     const { leader } = await sim.elect(() => ({ logger: pino(stream) }));
@@ -165,20 +165,20 @@ describe('what is logged', () => {
     expect(JSON.parse(loss ?? '{}')).toMatchObject({ level: 40, id: leader.node.id, reason: 'leaseExpired' });
   });
 
-  test('an error that is logged is no warning of the process; control: without a logger it is one', async () => {
+  test('an error becomes a process warning only if there is no logger', async () => {
     const warnings = processWarnings();
     const { stream, text } = sink();
-    await live(pino(stream));
+    await runVoter(pino(stream));
     await new Promise(setImmediate);
     expect(text()).toContain('MALFORMED_MESSAGE');
     expect(warnings).toEqual([]);
-    await live(undefined);
+    await runVoter(undefined);
     await new Promise(setImmediate);
     expect(warnings.map(({ code }) => code)).toEqual(['MALFORMED_MESSAGE']);
   });
 });
 
-describe('a logger that', () => {
+describe('a broken logger', () => {
   const broken = {
     debug() {},
     info() {
@@ -190,7 +190,7 @@ describe('a logger that', () => {
     },
   };
 
-  test('throws harms nothing, and is told on once a second', async () => {
+  test('a logger that throws is reported once, and does not prevent an election', async () => {
     const sim = new Sim();
     const { leader } = await sim.elect(() => ({ logger: broken }));
     expect(leader.node.isLeader()).toBe(true);
@@ -199,14 +199,14 @@ describe('a logger that', () => {
   });
 
   test.each([
-    ['nothing', null],
+    ['null', null],
     ['a function', console.log],
-    ['without info and log', { debug() {}, warn() {}, error() {} }],
-    ['no level to warn at', { debug() {}, info() {}, error() {} }],
-  ])('is %s is refused before anything is opened', async (_what, logger) => {
+    ['missing both info() and log()', { debug() {}, warn() {}, error() {} }],
+    ['missing warn()', { debug() {}, info() {}, error() {} }],
+  ])('start() rejects a logger that is %s', async (_what, logger) => {
     const sim = new Sim(['a']);
     const options = { ...sim.options('a'), logger };
-    const { Node } = await import('../../../src/election/node/node.js');
+    const { Node } = await import('../../../src/election/node/node.ts');
     await expect(Reflect.apply(Node.start, Node, [options])).rejects.toMatchObject({
       code: 'INVALID_OPTION',
       message: expect.stringContaining('give console, or pino'),

@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
-import type { Persist } from '../../../src/election/core/effects.js';
-import { LogWriter, type WriteEnd } from '../../../src/election/node/log-writer.js';
-import { StepLoop } from '../../../src/runtime/step-loop.js';
-import { SimulatedClock } from '../../../src/testing/index.js';
+import type { Persist } from '../../../src/election/core/effects.ts';
+import { LogWriter, type WriteEnd } from '../../../src/election/node/log-writer.ts';
+import { StepLoop } from '../../../src/runtime/step-loop.ts';
+import { SimulatedClock } from '../../../src/testing/index.ts';
 
-test('an alarm fires although the write that a deadline started never ends', async () => {
+test('a timer still fires while a write that a deadline started hangs', async () => {
   const clock = new SimulatedClock();
   const write: Persist = { kind: 'persist', write: 1, term: 1, votedFor: undefined, isNew: false };
   const loop = new StepLoop<{ readonly kind: 'start' } | WriteEnd, Persist>(clock, {

@@ -1,8 +1,8 @@
 /** Work can tell a planned handover, in which it may finish, from a lost lease, after which another node may lead. */
 import { expect, test } from 'vitest';
-import { type Member, Sim } from './sim.js';
+import { type Member, Sim } from './sim.ts';
 
-/** Starts work that never returns, and records each abort with what was true at that moment. */
+/** Starts work that never returns, and records each abort with the state at that moment. */
 function watch(sim: Sim, { node }: Member): string[] {
   const aborts: string[] = [];
   const others = () => [...sim.members.values()].filter((each) => each.node !== node && each.node.isLeader()).length;
@@ -22,14 +22,14 @@ async function leaderAtWork() {
   return { sim, leader, aborts };
 }
 
-test('when the lease runs out, `lost` aborts before `signal` does, and before another node leads', async () => {
+test('when the lease expires, `lost` aborts before `signal` does, and before another node leads', async () => {
   const { sim, leader, aborts } = await leaderAtWork();
   sim.network.isolate(leader.node.id);
   await sim.clock.advance(1000);
   expect(aborts).toEqual(['lost: NOT_LEADER; other leaders: 0', 'signal; lost: true']);
 });
 
-test.each(['stepDown', 'close'])('in %s(), `lost` aborts only when drainTimeoutMs is over', async (method) => {
+test.each(['stepDown', 'close'])('during %s(), `lost` aborts only after drainTimeoutMs', async (method) => {
   const { sim, leader, aborts } = await leaderAtWork();
   const done = leader.node[method]();
   await sim.clock.advance(1999);
@@ -38,7 +38,7 @@ test.each(['stepDown', 'close'])('in %s(), `lost` aborts only when drainTimeoutM
   expect(aborts).toEqual(['signal; lost: false', 'lost: NOT_LEADER; other leaders: 0']);
 });
 
-test('`lost` aborts when the lease runs out in the middle of a planned handover', async () => {
+test('`lost` aborts if the lease expires during a planned handover', async () => {
   const { sim, leader, aborts } = await leaderAtWork();
   void leader.node.stepDown();
   await sim.clock.advance(100);
@@ -48,8 +48,8 @@ test('`lost` aborts when the lease runs out in the middle of a planned handover'
 });
 
 test.each([
-  ['stops at `lost` never overlaps with that of the next leader', true, 1],
-  ['finishes what it has begun overlaps with that of the next leader (control)', false, 2],
+  ["stops when `lost` aborts does not overlap with the next leader's job", true, 1],
+  ["ignores `lost` overlaps with the next leader's job (control)", false, 2],
 ])('after an outage, a job that %s', async (_what, heedsLost, expected) => {
   const sim = new Sim();
   const { leader } = await sim.elect();

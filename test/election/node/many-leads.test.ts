@@ -1,10 +1,10 @@
 // A service may call lead() once for each of thousands of tenants.
 import { once } from 'node:events';
 import { expect, test, vi } from 'vitest';
-import { LeaderTask } from '../../../src/runtime/work/leader-task.js';
-import { Sim } from './sim.js';
+import { LeaderTask } from '../../../src/runtime/work/leader-task.ts';
+import { Sim } from './sim.ts';
 
-/** Counts the reads of any task's state while the calls begin, outlast a leadership, and end one by one. */
+/** Counts the reads of any task's state while the calls start, survive a re-election, and end one by one. */
 async function countReads(calls: number): Promise<number> {
   const sim = new Sim(['a']);
   const { node } = (await sim.elect()).leader;

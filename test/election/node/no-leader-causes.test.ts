@@ -1,10 +1,10 @@
-// The early notice and NO_LEADER name what this node has seen, and nothing that is over.
+// The early "no leader yet" notice and NO_LEADER name the causes that this node has seen, unless they no longer apply.
 import { describe, expect, test } from 'vitest';
-import { SimulatedReplicas } from '../../verification/replica-worlds/simulated-replicas.js';
-import { FaultyLog } from './faulty-log.js';
-import { Recorder, Sim } from './sim.js';
+import { SimulatedReplicas } from '../../verification/replica-worlds/simulated-replicas.ts';
+import { FaultyLog } from './faulty-log.ts';
+import { Recorder, Sim } from './sim.ts';
 
-/** Collects the notices of the nodes that are given its logger, without their names. */
+/** Returns a logger that collects the notices, without the prefix that names the node. */
 function recordNotices() {
   const notices: { text: string; waitingFor: string[] }[] = [];
   const ignore = () => undefined;
@@ -21,27 +21,27 @@ describe('grantVote', () => {
     'stop advancing without a leader';
 
   test.each([{}, { preVote: false }])(
-    'that rejects everybody is named, although no voter is silent: %o',
+    'a grantVote that rejects every candidate is named as the cause when no voter is silent: %o',
     async (more) => {
       const sim = new Sim();
       const { notices, logger } = recordNotices();
-      const told = Object.assign(new Recorder(), { grantVote: () => false });
-      for (const id of sim.voters) await sim.start(id, { ...more, logger, handler: told });
+      const events = Object.assign(new Recorder(), { grantVote: () => false });
+      for (const id of sim.voters) await sim.start(id, { ...more, logger, handler: events });
       await sim.clock.advance(3_100);
       expect(notices).toEqual(Array(3).fill({ text: `no leader yet: ${REJECTED}`, waitingFor: [] }));
       await sim.clock.advance(27_000);
-      expect(noLeaderOf(told)).toBe(
+      expect(noLeaderOf(events)).toBe(
         'no leader was known for 30 s: a majority of the voters must run, reach each other, and have one among them ' +
           `that may lead; ${REJECTED}`,
       );
     },
   );
 
-  test('is not named long after the last candidate has gone', async () => {
+  test('grantVote is not named as a cause long after the last candidate has crashed', async () => {
     const sim = new Sim();
     const { notices, logger } = recordNotices();
-    const told = Object.assign(new Recorder(), { grantVote: () => false });
-    await sim.start('a', { logger, handler: told, priority: 0 });
+    const events = Object.assign(new Recorder(), { grantVote: () => false });
+    await sim.start('a', { logger, handler: events, priority: 0 });
     await sim.start('b');
     await sim.clock.advance(3_100);
     expect(notices.map(({ text }) => text)).toEqual([
@@ -49,10 +49,10 @@ describe('grantVote', () => {
     ]);
     sim.crash('b');
     await sim.clock.advance(27_000);
-    expect(noLeaderOf(told)).toMatch(/may lead; this node has priority 0/);
+    expect(noLeaderOf(events)).toMatch(/may lead; this node has priority 0/);
   });
 
-  test('is not named while a majority is silent, since a correct hook rejects some candidates too', async () => {
+  test('grantVote is not named while a majority is silent, since a correct hook also rejects some candidates', async () => {
     const sim = new Sim([...'abcde']);
     const { notices, logger } = recordNotices();
     await sim.start('a', { logger, handler: { grantVote: () => false } });
@@ -61,18 +61,21 @@ describe('grantVote', () => {
     expect(notices.map(({ text }) => text)).toEqual(['no leader yet: waiting for voters c, d, e']);
   });
 
-  test.each(['a', 'unlisted'])('is not named for a request from %s, which gets no vote anyway', async (candidate) => {
-    const sim = new Sim();
-    const told = Object.assign(new Recorder(), { grantVote: () => false });
-    const { node } = await sim.start('a', { handler: told });
-    await sim.clock.advance(29_000);
-    const { incarnation } = node.status();
-    sim.inject('a', { kind: 'preVoteRequest', term: node.term + 1, candidate, incarnation, round: 1 });
-    await sim.clock.advance(2_000);
-    expect(noLeaderOf(told)).toMatch(NO_CAUSE);
-  });
+  test.each(['a', 'unlisted'])(
+    'grantVote is not named for a request from %s, which would get no vote anyway',
+    async (candidate) => {
+      const sim = new Sim();
+      const events = Object.assign(new Recorder(), { grantVote: () => false });
+      const { node } = await sim.start('a', { handler: events });
+      await sim.clock.advance(29_000);
+      const { incarnation } = node.status();
+      sim.inject('a', { kind: 'preVoteRequest', term: node.term + 1, candidate, incarnation, round: 1 });
+      await sim.clock.advance(2_000);
+      expect(noLeaderOf(events)).toMatch(NO_CAUSE);
+    },
+  );
 
-  test('is not named for a rejection before the last leader', async () => {
+  test('grantVote is not named for a rejection from before the last leader was elected', async () => {
     const sim = new Sim();
     let grants = false;
     const { notices, logger } = recordNotices();
@@ -87,7 +90,7 @@ describe('grantVote', () => {
   });
 });
 
-test('the notice of nodes that all back off after failed work says so', async () => {
+test('if all nodes back off after failed work, each notice names that as the cause', async () => {
   const sim = new Sim();
   const { notices, logger } = recordNotices();
   await sim.elect(() => ({ logger }));
@@ -119,7 +122,7 @@ describe('slow writes', () => {
     return { sim, notices, told: sim.member('b').told };
   }
 
-  test('the notice gives the duration of the last one, and both causes', async () => {
+  test('the notice gives the duration of the last slow write, and suggests the disk and the thread pool as causes', async () => {
     const { sim, notices } = await failOver(800);
     await sim.clock.advance(3_000);
     expect(notices.map(({ text }) => text)).toEqual([
@@ -127,13 +130,13 @@ describe('slow writes', () => {
     ]);
   });
 
-  test('NO_LEADER leaves out one that ended long ago', async () => {
+  test('NO_LEADER omits a slow write that finished long ago', async () => {
     const { sim, told } = await failOver(800);
     await sim.clock.advance(31_000);
     expect(noLeaderOf(told)).toMatch(NO_CAUSE);
   });
 
-  test('one that is still pending is named by NO_LEADER, and LOG_WRITE_HANGS gives both causes too', async () => {
+  test('NO_LEADER names a pending write, and both it and LOG_WRITE_HANGS suggest the disk and the thread pool', async () => {
     const { sim, told } = await failOver(40_000);
     await sim.clock.advance(41_000);
     expect(told.codes).toEqual(['LOG_WRITE_HANGS', 'NO_LEADER']);
@@ -141,7 +144,7 @@ describe('slow writes', () => {
     for (const { message } of told.errors) expect(message).toContain(ADVICE);
   });
 
-  test('control: a write of 100 ms is not named', async () => {
+  test('control: a write of 100 ms is not named as a cause', async () => {
     const { sim, notices } = await failOver(100);
     await sim.clock.advance(3_000);
     expect(notices.map(({ text }) => text)).toEqual(['no leader yet: waiting for voter a']);
@@ -161,7 +164,7 @@ describe('replicas', () => {
     return { world, notices, leader, followers: world.replicas.filter((each) => each !== leader) };
   }
 
-  test('whose writes take over a second say that they count as stalled', async () => {
+  test('replicas whose writes take over a second name the stall as the cause', async () => {
     const { world, notices, leader, followers } = await start();
     world.syncMs = 1_500;
     leader.clock.kill();
@@ -171,7 +174,7 @@ describe('replicas', () => {
     expect(noLeaderMessages(followers)).toEqual([named, named]);
   });
 
-  test('whose disks hang under entries say so, although they write no vote', async () => {
+  test('replicas whose disks hang while writing entries name the stall, although they write no vote', async () => {
     const { world, leader, followers } = await start();
     for (const follower of followers) follower.isDiskHanging = true;
     void leader.replica.propose('x').catch(() => undefined);
@@ -182,7 +185,7 @@ describe('replicas', () => {
     expect(noLeaderMessages(followers)).toEqual([named, named]);
   });
 
-  test('name neither a stall that ended under the last leader, nor grantVote for a candidate that lacks entries', async () => {
+  test('replicas name neither a stall that ended under the last leader, nor grantVote for a candidate that lacks entries', async () => {
     const { world, notices, leader, followers } = await start();
     const [ahead, behind] = followers;
     ahead.isDiskHanging = true;

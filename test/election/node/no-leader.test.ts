@@ -1,18 +1,18 @@
-/** If nobody leads, or nobody ever could, the user is told: by a warning at the call, or after a while. */
+/** lead() warns immediately on a node that can never lead, and NO_LEADER is reported after 30 s without a leader. */
 import { describe, expect, test } from 'vitest';
-import { Node } from '../../../src/election/node/node.js';
-import { recordWarnings } from '../../support/warnings.js';
-import { Recorder, Sim } from './sim.js';
+import { Node } from '../../../src/election/node/node.ts';
+import { recordWarnings } from '../../support/warnings.ts';
+import { Recorder, Sim } from './sim.ts';
 
-describe('every copy of a service is set up as an observer', () => {
+describe('every instance of a service is configured as an observer', () => {
   const observers = async (sim: Sim) => {
-    const told = new Recorder();
+    const events = new Recorder();
     const start = (id: string) =>
-      sim.run(Node.start({ ...sim.options(id, { handler: told, observer: true }), log: undefined }));
-    return { told, nodes: [await start('x'), await start('y'), await start('z')] };
+      sim.run(Node.start({ ...sim.options(id, { handler: events, observer: true }), log: undefined }));
+    return { told: events, nodes: [await start('x'), await start('y'), await start('z')] };
   };
 
-  test('lead() warns that it runs nothing, names the voters, and waits until the node closes', async () => {
+  test('lead() on an observer warns with NEVER_LEADS, names the voters, and resolves when the node closes', async () => {
     const warnings = recordWarnings();
     const sim = new Sim();
     const { nodes } = await observers(sim);
@@ -26,7 +26,7 @@ describe('every copy of a service is set up as an observer', () => {
     expect(settled).toBe(3);
   });
 
-  test('after 30 s each of them says, once, that nobody leads, whom it does not hear, and that it never leads itself', async () => {
+  test('after 30 s, each observer reports NO_LEADER once, naming the silent voters and that observers never lead', async () => {
     const sim = new Sim();
     const { told, nodes } = await observers(sim);
     await sim.clock.advance(29_000);
@@ -40,8 +40,8 @@ describe('every copy of a service is set up as an observer', () => {
   });
 });
 
-describe('nobody leads for 30 s', () => {
-  test('as one voter of three is alive: it names the others', async () => {
+describe('no leader for 30 s', () => {
+  test('NO_LEADER on the only live voter of three names the other two', async () => {
     const sim = new Sim();
     const { told } = await sim.start('b');
     await sim.clock.advance(31_000);
@@ -53,7 +53,7 @@ describe('nobody leads for 30 s', () => {
     ]);
   });
 
-  test('as every node backs off after a failure: each says that it does not stand, and hears the others', async () => {
+  test('if every node backs off after failed work, each NO_LEADER says why its node does not campaign', async () => {
     const sim = new Sim();
     await sim.elect();
     const all = [...sim.members.values()];
@@ -67,14 +67,14 @@ describe('nobody leads for 30 s', () => {
     }
   });
 
-  test('as all are witnesses', async () => {
+  test('if all voters are witnesses, NO_LEADER says that the node has priority 0', async () => {
     const sim = new Sim();
     for (const id of sim.voters) await sim.start(id, { priority: 0 });
     await sim.clock.advance(31_000);
     expect(sim.member('a').told.errors[0]?.message).toMatch(/this node has priority 0, and so never leads$/);
   });
 
-  test('control: nothing is said while somebody leads, nor of a few seconds without a leader', async () => {
+  test('control: no error is reported while there is a leader, or during a failover', async () => {
     const sim = new Sim();
     const { leader } = await sim.elect();
     await sim.clock.advance(100_000);

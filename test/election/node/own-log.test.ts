@@ -1,12 +1,12 @@
-// A TermLog may be the user's code, so what it returns is checked before the node votes by it.
+// A TermLog may be the user's code, so the node validates the state that it returns before voting.
 import { expect, test, vi } from 'vitest';
-import { NEW_STATE } from '../../../src/election/storage/term-log.js';
-import { Sim } from './sim.js';
+import { NEW_STATE } from '../../../src/election/storage/term-log.ts';
+import { Sim } from './sim.ts';
 
 const logWith = (state: unknown) => ({ open: async () => state, save: async () => undefined, close: vi.fn() });
 
 test.each([undefined, null, {}, { term: Number.NaN }, { term: -1 }, { term: 1.5 }, { term: 'five' }])(
-  'a log that opens as %o is refused, and closed again',
+  'a log whose open() returns %o is rejected and closed',
   async (state) => {
     const log = logWith(state);
     const error = { code: 'LOG_READ_FAILED', message: expect.stringMatching(/^open\(\) of the log returned/) };
@@ -15,11 +15,14 @@ test.each([undefined, null, {}, { term: Number.NaN }, { term: -1 }, { term: 1.5 
   },
 );
 
-test.each(['5', 5n])('the term %o, as a database client returns it, is refused with advice', async (term) => {
-  const log = logWith({ term, nodeId: 'a', isNew: false });
-  const error = { code: 'LOG_READ_FAILED', message: expect.stringContaining('with Number()') };
-  await expect(new Sim().start('a', { log })).rejects.toMatchObject(error);
-});
+test.each(['5', 5n])(
+  'the term %o, as a database client may return it, is rejected with advice to use Number()',
+  async (term) => {
+    const log = logWith({ term, nodeId: 'a', isNew: false });
+    const error = { code: 'LOG_READ_FAILED', message: expect.stringContaining('with Number()') };
+    await expect(new Sim().start('a', { log })).rejects.toMatchObject(error);
+  },
+);
 
 test('a log that rejects grantMs is reported, and its node does not lead', async () => {
   const save = async (state) => {
@@ -35,7 +38,7 @@ test('a log that rejects grantMs is reported, and its node does not lead', async
   expect(told.path).not.toContain('LEADER');
 });
 
-test('a log that drops grantMs works', async () => {
+test('a node is elected without errors even if its log drops grantMs', async () => {
   const { leader } = await new Sim(['a']).elect(() => ({ log: logWith(NEW_STATE) }));
   expect(leader.told.codes).toEqual([]);
 });
@@ -43,7 +46,7 @@ test('a log that drops grantMs works', async () => {
 test.each([
   ['has not stored grantMs yet', undefined, [1]],
   ['has stored grantMs', 500, [1, 3]],
-])('a log that %s keeps getting it after temporary failures', async (_, grantMs, failingSaves) => {
+])('a log that %s still receives grantMs after temporary write failures', async (_, grantMs, failingSaves) => {
   const rows = [];
   let saves = 0;
   const save = async (state) => {

@@ -1,22 +1,22 @@
-/** Rule 13: the application's position travels with requests, and the application may refuse its vote. */
+/** Rule 13: vote and pre-vote requests carry the application's position, and grantVote may reject the candidate. */
 import { describe, expect, test } from 'vitest';
-import type { Handler } from '../../../src/election/node/handler.js';
-import { decodeFrame } from '../../../src/election/wire/codec.js';
-import { Recorder, Sim } from './sim.js';
+import type { Handler } from '../../../src/election/node/handler.ts';
+import { decodeFrame } from '../../../src/election/wire/codec.ts';
+import { Recorder, Sim } from './sim.ts';
 
-/** Hooks beside a recorder of what is told. */
+/** A handler with these hooks that also records state changes and errors. */
 function withHooks(hooks: Pick<Handler, 'currentState' | 'grantVote'>): Handler & { readonly told: Recorder } {
-  const told = new Recorder();
+  const events = new Recorder();
   return {
-    told,
-    stateChange: (change) => told.stateChange(change),
-    asyncError: (error) => told.asyncError(error),
+    told: events,
+    stateChange: (change) => events.stateChange(change),
+    asyncError: (error) => events.asyncError(error),
     ...hooks,
   };
 }
 
 describe('currentState', () => {
-  test('travels in pre-vote and vote requests, and in nothing else', async () => {
+  test('the position is sent in pre-vote and vote requests, but not in heartbeats', async () => {
     const sim = new Sim(['a', 'b']);
     const carried: Record<string, Set<string>> = {};
     sim.network.tap(({ kind, from, bytes }) => {
@@ -36,10 +36,10 @@ describe('currentState', () => {
     });
   });
 
-  test('is asked once for each question, which is repeated unchanged, and heard by the voters’ grantVote', async () => {
+  test('currentState is called once per round, and repeated requests carry the same position to grantVote', async () => {
     const sim = new Sim(['a', 'b']);
     const memory = new Uint8Array(1);
-    const heard: number[] = [];
+    const received: number[] = [];
     const rounds = new Map<number, Set<number>>();
     sim.network.tap(({ kind, from, bytes }) => {
       const message = kind === 'sent' && from === 'a' ? decodeFrame(bytes) : undefined;
@@ -55,17 +55,17 @@ describe('currentState', () => {
       priority: 0,
       handler: {
         grantVote: (position) => {
-          heard.push(position[0] ?? -1);
+          received.push(position[0] ?? -1);
           return true;
         },
       },
     });
     await sim.clock.advanceUntil(() => sim.isAgreed(), 5000);
-    const positions = [...rounds.values()].flatMap((said) => [...said]);
+    const positions = [...rounds.values()].flatMap((sent) => [...sent]);
     expect(positions).toHaveLength(rounds.size);
     expect(positions).toEqual([...new Set(positions)]);
-    expect(new Set(positions)).toEqual(new Set([...positions, ...heard]));
-    expect(heard.length).toBeGreaterThan(rounds.size);
+    expect(new Set(positions)).toEqual(new Set([...positions, ...received]));
+    expect(received.length).toBeGreaterThan(rounds.size);
   });
 
   const unusable: readonly [string, () => unknown][] = [
@@ -75,14 +75,14 @@ describe('currentState', () => {
         throw new Error('cannot tell');
       },
     ],
-    ['is too long', () => new Uint8Array(32_769)],
-    ['is no bytes', () => 'position 7'],
-    ['is null', () => null],
-    ['is a promise', () => Promise.resolve(Uint8Array.of(1))],
-    ['is a promise that rejects', () => Promise.reject(new Error('later'))],
+    ['returns too many bytes', () => new Uint8Array(32_769)],
+    ['returns a string', () => 'position 7'],
+    ['returns null', () => null],
+    ['returns a promise', () => Promise.resolve(Uint8Array.of(1))],
+    ['returns a promise that rejects', () => Promise.reject(new Error('later'))],
   ];
 
-  test.each(unusable)('that %s: nothing is asked, it is reported, and the node follows on', async (_what, position) => {
+  test.each(unusable)('a currentState that %s is reported, and its node does not lead', async (_what, position) => {
     const sim = new Sim(['a', 'b']);
     const hooks: unknown = { currentState: position };
     const handler = withHooks(hooks as Handler);
@@ -94,12 +94,12 @@ describe('currentState', () => {
       code: 'HANDLER_FAILED',
       message: expect.stringContaining('handler.currentState'),
     });
-    // One report a second at most, however often it is asked.
+    // At most one report a second, however often the hook is called.
     expect(handler.told.errors.length).toBeLessThanOrEqual(5);
     expect(node.status().errors.HANDLER_FAILED).toBeGreaterThan(handler.told.errors.length);
   });
 
-  test('of 32 KiB is carried', async () => {
+  test('a candidate with a position of 32 KiB is elected', async () => {
     const sim = new Sim(['a', 'b']);
     const { leader } = await sim.elect((id) => ({
       priority: id === 'a' ? 1 : 0,
@@ -110,7 +110,7 @@ describe('currentState', () => {
 });
 
 describe('grantVote', () => {
-  test('that refuses everybody behind keeps the one behind from being elected', async () => {
+  test('a grantVote that rejects lower positions keeps a lagging node from being elected', async () => {
     const sim = new Sim();
     const positions: Record<string, number> = { a: 1, b: 2, c: 2 };
     const { leader } = await sim.elect((id) => ({
@@ -123,7 +123,7 @@ describe('grantVote', () => {
     expect(leader.node.id).not.toBe('a');
   });
 
-  test('hears an empty position from a candidate that has none', async () => {
+  test('grantVote receives an empty position from a candidate without currentState', async () => {
     const sim = new Sim(['a', 'b']);
     const lengths = new Set<number>();
     await sim.elect((id) => ({
@@ -140,8 +140,8 @@ describe('grantVote', () => {
     expect([...lengths]).toEqual([0]);
   });
 
-  const refusals: readonly [string, () => unknown, string | undefined][] = [
-    ['answers false', () => false, undefined],
+  const rejections: readonly [string, () => unknown, string | undefined][] = [
+    ['returns false', () => false, undefined],
     [
       'throws',
       () => {
@@ -149,26 +149,29 @@ describe('grantVote', () => {
       },
       'broke',
     ],
-    ['answers a promise of true', () => Promise.resolve(true), 'a promise'],
-    ['answers a promise that rejects', () => Promise.reject(new Error('later')), 'a promise'],
-    ['answers 1', () => 1, 'it answered 1'],
-    ['answers nothing', () => undefined, 'undefined'],
+    ['returns a promise of true', () => Promise.resolve(true), 'a promise'],
+    ['returns a promise that rejects', () => Promise.reject(new Error('later')), 'a promise'],
+    ['returns 1', () => 1, 'it answered 1'],
+    ['returns nothing', () => undefined, 'undefined'],
   ];
 
-  test.each(refusals)('that %s refuses; a mistake is reported', async (_what, grantVote, reported) => {
-    const sim = new Sim(['a', 'b']);
-    const hooks: unknown = { grantVote };
-    const handler = withHooks(hooks as Handler);
-    const { node } = await sim.start('a');
-    await sim.start('b', { handler, priority: 0 });
-    await sim.clock.advance(5000);
-    expect(node.isLeader()).toBe(false);
-    if (reported === undefined) expect(handler.told.errors).toEqual([]);
-    else {
-      expect(handler.told.errors[0]).toMatchObject({
-        code: 'HANDLER_FAILED',
-        message: expect.stringContaining(reported),
-      });
-    }
-  });
+  test.each(rejections)(
+    'a grantVote that %s rejects the candidate, and is reported unless it returned a boolean',
+    async (_what, grantVote, reported) => {
+      const sim = new Sim(['a', 'b']);
+      const hooks: unknown = { grantVote };
+      const handler = withHooks(hooks as Handler);
+      const { node } = await sim.start('a');
+      await sim.start('b', { handler, priority: 0 });
+      await sim.clock.advance(5000);
+      expect(node.isLeader()).toBe(false);
+      if (reported === undefined) expect(handler.told.errors).toEqual([]);
+      else {
+        expect(handler.told.errors[0]).toMatchObject({
+          code: 'HANDLER_FAILED',
+          message: expect.stringContaining(reported),
+        });
+      }
+    },
+  );
 });

@@ -5,14 +5,13 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { compiledSourceDir } from '../../support/compiled.js';
 
 const execute = promisify(execFile);
 const SCRIPT = join(fileURLToPath(new URL('.', import.meta.url)), 'blocking-node.mjs');
-/** Generous: the machine may be busy. */
-const LIMIT = { timeout: 30_000, interval: 10 };
+/** Generous, because the machine may be busy. */
+const WAIT_OPTIONS = { timeout: 30_000, interval: 10 };
 
-interface Told {
+interface NodeEvent {
   readonly kind: 'change' | 'blocked' | 'started' | 'error' | 'measured';
   readonly from?: string;
   readonly to?: string;
@@ -27,17 +26,17 @@ interface Told {
   readonly delayMs?: number;
 }
 
-/** One node in a process of its own; the test process is its network. */
+/** One node in its own process. The test process is its network. */
 class NodeProcess {
   readonly id: string;
-  readonly told: Told[] = [];
-  /** When this process was last heard by the others, and the longest silence before that. */
+  readonly told: NodeEvent[] = [];
+  /** When this process last sent a frame, and the longest gap between its frames. */
   readonly heard = { atMs: 0, longestSilenceMs: 0 };
   readonly process: Subprocess;
 
   constructor(id: string, args: readonly string[], peers: Map<string, NodeProcess>) {
     this.id = id;
-    const onMessage = (message: { to?: string; frame?: string } & Told) => {
+    const onMessage = (message: { to?: string; frame?: string } & NodeEvent) => {
       if (message.frame === undefined) {
         this.told.push(message);
         return;
@@ -57,7 +56,7 @@ class NodeProcess {
     this.process.send({ block: ms });
   }
 
-  /** As {@link block}; it tells what was reported of that. */
+  /** Like {@link block}, but the process responds with what the node reported about the block. */
   measure(ms: number): void {
     this.process.send({ measure: ms });
   }
@@ -67,9 +66,8 @@ class NodeProcess {
   }
 }
 
-/** `lead` is sure to lead, `follow` may, `witness` only votes. */
+/** Starts three nodes: `lead` is elected, `follow` could lead, and `witness` only votes. */
 async function startCluster(mode: 'patient' | 'hasty' | 'tickless' = 'patient'): Promise<Map<string, NodeProcess>> {
-  const compiled = await compiledSourceDir();
   const peers = new Map<string, NodeProcess>();
   onTestFinished(async () => {
     const processes = [...peers.values()].map((peer) => peer.process);
@@ -82,14 +80,17 @@ async function startCluster(mode: 'patient' | 'hasty' | 'tickless' = 'patient'):
   ] as const) {
     peers.set(id, await startOne(id, priority));
   }
-  await vi.waitFor(() => expect(peers.get('lead')?.state).toBe('LEADER'), LIMIT);
+  await vi.waitFor(() => expect(peers.get('lead')?.state).toBe('LEADER'), WAIT_OPTIONS);
   peers.set('follow', await startOne('follow', 1, mode));
-  // Past the wait of a new log, so that nothing but the block can disturb.
-  await vi.waitFor(() => expect(peers.get('follow')?.told).toContainEqual({ kind: 'started', leader: 'lead' }), LIMIT);
+  // Get past the startup wait of a new log, so that only the block can disturb the cluster.
+  await vi.waitFor(
+    () => expect(peers.get('follow')?.told).toContainEqual({ kind: 'started', leader: 'lead' }),
+    WAIT_OPTIONS,
+  );
   return peers;
 
   async function startOne(id: string, priority: number, clock = 'patient'): Promise<NodeProcess> {
-    return new NodeProcess(id, [compiled, id, String(priority), clock], peers);
+    return new NodeProcess(id, [id, String(priority), clock], peers);
   }
 }
 
@@ -99,29 +100,32 @@ function of(peers: Map<string, NodeProcess>, id: string): NodeProcess {
   return peer;
 }
 
-async function blocked(peer: NodeProcess, ms: number): Promise<Told> {
+async function blocked(peer: NodeProcess, ms: number): Promise<NodeEvent> {
   const before = peer.told.length;
   peer.block(ms);
   return await vi.waitFor(() => {
     const answer = peer.told.slice(before).find(({ kind }) => kind === 'blocked');
     if (answer === undefined) throw new Error('still blocked');
     return answer;
-  }, LIMIT);
+  }, WAIT_OPTIONS);
 }
 
 /** Collects the reports about a series of blocks. */
-async function measured(peer: NodeProcess, { ms, times }: { ms: number; times: number }): Promise<readonly Told[]> {
-  const all = (): readonly Told[] => peer.told.filter(({ kind }) => kind === 'measured');
+async function measured(
+  peer: NodeProcess,
+  { ms, times }: { ms: number; times: number },
+): Promise<readonly NodeEvent[]> {
+  const all = (): readonly NodeEvent[] => peer.told.filter(({ kind }) => kind === 'measured');
   for (let done = 0; done < times;) {
     peer.measure(ms);
     done += 1;
-    await vi.waitFor(() => expect(all()).toHaveLength(done), LIMIT);
+    await vi.waitFor(() => expect(all()).toHaveLength(done), WAIT_OPTIONS);
   }
   return all();
 }
 
-/** Blocks the heir five times while the leader is heard all along; resolves with the states that the heir took. */
-async function blockHeir(peers: Map<string, NodeProcess>): Promise<readonly (string | undefined)[]> {
+/** Blocks the designated successor five times while the leader keeps sending. Resolves with the states it entered. */
+async function blockSuccessor(peers: Map<string, NodeProcess>): Promise<readonly (string | undefined)[]> {
   const [lead, follow] = [of(peers, 'lead'), of(peers, 'follow')];
   const states: (string | undefined)[] = [];
   for (let calm = 0; calm < 5;) {
@@ -129,8 +133,8 @@ async function blockHeir(peers: Map<string, NodeProcess>): Promise<readonly (str
     lead.heard.longestSilenceMs = 0;
     await blocked(follow, 600);
     const heardAtMs = lead.heard.atMs;
-    await vi.waitFor(() => expect(lead.heard.atMs).toBeGreaterThan(heardAtMs), LIMIT);
-    // On a busy machine the leader itself, or this process between the two, may have been silent: a true election then.
+    await vi.waitFor(() => expect(lead.heard.atMs).toBeGreaterThan(heardAtMs), WAIT_OPTIONS);
+    // On a busy machine, the leader or this relaying process may have stalled. A campaign is then legitimate.
     if (lead.heard.longestSilenceMs > 300) continue;
     calm += 1;
     states.push(...follow.told.slice(before).flatMap(({ kind, to }) => (kind === 'change' ? [to] : [])));
@@ -139,17 +143,17 @@ async function blockHeir(peers: Map<string, NodeProcess>): Promise<readonly (str
 }
 
 describe('three processes on the real clock', () => {
-  test('the event loop of the heir is blocked for 600 ms, five times: no false election', async () => {
-    expect(await blockHeir(await startCluster())).toEqual([]);
+  test('a designated successor whose event loop is blocked five times for 600 ms never campaigns', async () => {
+    expect(await blockSuccessor(await startCluster())).toEqual([]);
   });
 
-  test('mutant: acting on the overdue timer at once makes false elections', async () => {
-    expect(await blockHeir(await startCluster('hasty'))).toContain('PRE_CANDIDATE');
+  test('mutant: a follower that handles its timeout before pending heartbeats campaigns against a healthy leader', async () => {
+    expect(await blockSuccessor(await startCluster('hasty'))).toContain('PRE_CANDIDATE');
   });
 
-  test('the leader is blocked past its lease: the first question is answered no, then the loss is told', async () => {
+  test('after a block past the lease, isLeader() is false immediately, and the loss is reported afterwards', async () => {
     const peers = await startCluster();
-    // On a busy machine leadership may have moved before the block: then whoever has it is next.
+    // On a busy machine, leadership may move before the block. In that case, retry with the new leader.
     const { answer, blockedLeader, told } = await vi.waitFor(async () => {
       const leader = [...peers.values()].find(({ state }) => state === 'LEADER');
       if (leader === undefined) throw new Error('nobody leads');
@@ -161,22 +165,25 @@ describe('three processes on the real clock', () => {
         blockedLeader: leader,
         told: () => leader.told.slice(before).filter(({ kind }) => kind !== 'started'),
       };
-    }, LIMIT);
+    }, WAIT_OPTIONS);
     expect(answer).toMatchObject({ isLeader: false, state: 'FOLLOWER' });
-    await vi.waitFor(() => expect(blockedLeader.state).not.toBe('LEADER'), LIMIT);
+    await vi.waitFor(() => expect(blockedLeader.state).not.toBe('LEADER'), WAIT_OPTIONS);
     expect(told().slice(0, 2)).toMatchObject([{ kind: 'blocked' }, { kind: 'change', from: 'LEADER' }]);
-    await vi.waitFor(() => expect([...peers.values()].some(({ state }) => state === 'LEADER')).toBe(true), LIMIT);
+    await vi.waitFor(
+      () => expect([...peers.values()].some(({ state }) => state === 'LEADER')).toBe(true),
+      WAIT_OPTIONS,
+    );
   });
 });
 
 describe('three processes whose event loops are blocked for a little more than a third of the lease, which is 151 ms', () => {
-  test.each(['lead', 'follow', 'witness'])('%s reports each block once, and how long it was', async (id) => {
+  test.each(['lead', 'follow', 'witness'])('the node "%s" reports each block once, with its duration', async (id) => {
     const peer = of(await startCluster(), id);
     const blocks = await measured(peer, { ms: 200, times: 6 });
     expect(blocks.map(({ reports }) => reports)).toEqual([1, 1, 1, 1, 1, 1]);
     const missedMs = blocks.map(({ blockedMs = 0, delayMs = 0 }) => blockedMs - delayMs).sort((a, b) => a - b);
-    // A tick of 452 / 12 ms and what rounds to milliseconds; the fourth of six, since a busy machine adds blocks of its
-    // own.
+    // Allow one tick of 452 / 12 ms, plus rounding to milliseconds. Check the fourth of six values, because a busy
+    // machine adds blocks of its own.
     expect(missedMs[3]).toBeLessThan(40);
     expect(missedMs[3]).toBeGreaterThan(-5);
     const report = peer.told.find(({ code }) => code === 'EVENT_LOOP_BLOCKED');
@@ -185,18 +192,16 @@ describe('three processes whose event loops are blocked for a little more than a
     );
   });
 
-  test('mutant: a clock that does not tick misses most, since no deadline of the node falls into them', async () => {
+  test("mutant: without the clock's periodic tick, a block that contains no deadline goes unreported", async () => {
     const blocks = await measured(of(await startCluster('tickless'), 'follow'), { ms: 200, times: 10 });
     expect(blocks.filter(({ reports }) => reports === 0).length).toBeGreaterThan(0);
   });
 });
 
 describe('a process with one node', () => {
-  test('ends by itself once the node has closed', async () => {
-    const compiled = await compiledSourceDir();
+  test('a process exits by itself once its only node has closed', async () => {
     const script = `
-      const at = (path) => import(${JSON.stringify(`file://${compiled}/`)} + path);
-      const [{ Node }, { MemoryLog }] = await Promise.all([at('election/node/node.js'), at('election/storage/term-log.js')]);
+      import { MemoryLog, Node } from ${JSON.stringify(import.meta.resolve('../../../src/index.ts'))};
       const rpc = { init: async () => {}, broadcast() {}, send() {}, close: async () => {} };
       const cluster = { name: 'x', voters: ['a'] };
       const node = await Node.start({ cluster, id: 'a', rpc, log: new MemoryLog() });

@@ -1,23 +1,23 @@
-/** Mistakes that JavaScript lets pass. The first words of the message name the option and say what is wrong. */
+/** Mistakes that JavaScript does not catch. Each error message starts with the option and what is wrong with it. */
 import { describe, expect, test } from 'vitest';
-import { ClusterClient } from '../../../src/client/cluster-client.js';
-import { ChanHandler } from '../../../src/election/node/chan-handler.js';
-import { Node } from '../../../src/election/node/node.js';
-import { FileLog } from '../../../src/election/storage/file-log.js';
-import { NodeMetrics } from '../../../src/metrics/node-metrics.js';
-import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { World } from '../../../src/testing/nodes/world.js';
-import { HttpRpcDriver } from '../../../src/transport/http/http-rpc-driver.js';
-import { NatsLink } from '../../../src/transport/nats/nats-link.js';
-import { NatsRpcDriver } from '../../../src/transport/nats/nats-rpc-driver.js';
-import { Sim } from './sim.js';
+import { ClusterClient } from '../../../src/client/cluster-client.ts';
+import { ChanHandler } from '../../../src/election/node/chan-handler.ts';
+import { Node } from '../../../src/election/node/node.ts';
+import { FileLog } from '../../../src/election/storage/file-log.ts';
+import { NodeMetrics } from '../../../src/metrics/node-metrics.ts';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
+import { World } from '../../../src/testing/nodes/world.ts';
+import { HttpRpcDriver } from '../../../src/transport/http/http-rpc-driver.ts';
+import { NatsLink } from '../../../src/transport/nats/nats-link.ts';
+import { NatsRpcDriver } from '../../../src/transport/nats/nats-rpc-driver.ts';
+import { Sim } from './sim.ts';
 
-/** As JavaScript calls it: nobody looks at the types. */
+/** Calls a method as JavaScript would, without type checks. */
 function call(of: object, name: string, ...args: readonly unknown[]): unknown {
   return Reflect.apply(Reflect.get(of, name), of, args);
 }
 
-async function refusalOf(what: () => unknown): Promise<string> {
+async function errorMessageOf(what: () => unknown): Promise<string> {
   try {
     await what();
   } catch (error) {
@@ -58,13 +58,13 @@ describe('Node.start', () => {
     [{ drainTimeout: 5 }, 'drainTimeout is not an option: did you mean drainTimeoutMs?'],
     [{ electionTimeoutMs: 5 }, 'electionTimeoutMs is not an option: did you mean timings.electionTimeoutMinMs?'],
     [{ colour: 'red' }, 'colour is not an option: the options are cluster, '],
-  ])('%o', async (change, message) => {
+  ])('Node.start() rejects %o, and names the mistake', async (change, message) => {
     const sim = new Sim(['a']);
     const options = { ...sim.options('a'), ...change };
-    expect(await refusalOf(() => call(Node, 'start', options))).toMatch(startingWith(message));
+    expect(await errorMessageOf(() => call(Node, 'start', options))).toMatch(startingWith(message));
   });
 
-  test('takes an object of a class, and a plain one with data of its own, for a handler', async () => {
+  test('Node.start() accepts a class instance, or a plain object with its own data, as a handler', async () => {
     class Service {
       stateChange = hook;
       elected(): void {}
@@ -81,26 +81,30 @@ test.each<[string, readonly unknown[], string]>([
   ['transfer', [null], 'transfer() was given null: give it an object, { to, signal }'],
   ['stepDown', [{ signal: 5 }], 'signal is 5: give an AbortSignal'],
   ['once', ['elected'], "the listener of 'elected' is undefined: give a function"],
-])('node.%s(%o)', async (name, args, message) => {
+])('node.%s(%o) fails, and names the mistake', async (name, args, message) => {
   const { node } = await new Sim(['a']).start('a');
-  expect(await refusalOf(() => call(node, name, ...args))).toMatch(startingWith(message));
+  expect(await errorMessageOf(() => call(node, name, ...args))).toMatch(startingWith(message));
 });
 
-const made = (maker: object, ...args: readonly unknown[]) => Reflect.construct(Object(maker), [...args]);
+const construct = (maker: object, ...args: readonly unknown[]) => Reflect.construct(Object(maker), [...args]);
 test.each<[string, () => unknown, string]>([
-  ['a NATS link', () => made(NatsLink, { server: 'x' }), 'server is not an option: did you mean servers'],
-  ['a NATS driver', () => made(NatsRpcDriver, { servers: 4222 }), 'the NATS server 4222 cannot be used'],
-  ['an HTTP driver', () => made(HttpRpcDriver, { peers: ['http://127.0.0.1:1'] }), 'peers is a list: give { peers:'],
-  ['a client', () => made(ClusterClient, 'reports'), 'the options are "reports": give an object with cluster'],
-  ['a client', () => made(ClusterClient, { cluster: 'x' }), 'inquirer is undefined: give a NatsInquirer'],
-  ['metrics', () => made(NodeMetrics, {}), 'prom is not the module prom-client'],
-  ['a handler', () => made(ChanHandler, { grantVote: true }), 'options.grantVote is true: give a function'],
-  ['a log', () => made(FileLog, 5), 'the path of the log is 5'],
-  ['a driver in memory', () => made(MockRpcDriver), 'network is undefined: give a MemoryNetwork'],
+  ['a NATS link', () => construct(NatsLink, { server: 'x' }), 'server is not an option: did you mean servers'],
+  ['a NATS driver', () => construct(NatsRpcDriver, { servers: 4222 }), 'the NATS server 4222 cannot be used'],
+  [
+    'an HTTP driver',
+    () => construct(HttpRpcDriver, { peers: ['http://127.0.0.1:1'] }),
+    'peers is a list: give { peers:',
+  ],
+  ['a client', () => construct(ClusterClient, 'reports'), 'the options are "reports": give an object with cluster'],
+  ['a client', () => construct(ClusterClient, { cluster: 'x' }), 'inquirer is undefined: give a NatsInquirer'],
+  ['metrics', () => construct(NodeMetrics, {}), 'prom is not the module prom-client'],
+  ['a handler', () => construct(ChanHandler, { grantVote: true }), 'options.grantVote is true: give a function'],
+  ['a log', () => construct(FileLog, 5), 'the path of the log is 5'],
+  ['an in-memory driver', () => construct(MockRpcDriver), 'network is undefined: give a MemoryNetwork'],
   ['a world', () => call(World, 'start', { voters: 'a,b' }), 'voters is "a,b", not a list'],
   ['a world', () => call(World, 'start', { service: { run: hook } }), 'service is an object: give a function'],
-])('%s', async (_what, make, message) => {
-  expect(await refusalOf(make)).toMatch(startingWith(message));
+])('creating %s with invalid arguments fails, and names the mistake', async (_what, make, message) => {
+  expect(await errorMessageOf(make)).toMatch(startingWith(message));
 });
 
 function startingWith(text: string): RegExp {

@@ -1,21 +1,22 @@
-// JavaScript accepts these calls, although a part of each would have no effect.
+// JavaScript accepts these calls, although part of each would be silently ignored.
 import { on, once } from 'node:events';
 import { describe, expect, test, vi } from 'vitest';
-import { ChanHandler } from '../../../src/index.js';
-import { MockRpcDriver } from '../../../src/testing/index.js';
-import { recordWarnings } from '../../support/warnings.js';
-import { Sim } from './sim.js';
+import { ChanHandler } from '../../../src/index.ts';
+import { MockRpcDriver } from '../../../src/testing/index.ts';
+import { recordWarnings } from '../../support/warnings.ts';
+import { Sim } from './sim.ts';
 
-const refusal = (text) => expect.objectContaining({ code: 'INVALID_OPTION', message: expect.stringContaining(text) });
+const invalidOption = (text) =>
+  expect.objectContaining({ code: 'INVALID_OPTION', message: expect.stringContaining(text) });
 
 describe('Node.start', () => {
-  test.each([null, false])('takes a hook that is %o as absent', async (absent) => {
+  test.each([null, false])('Node.start() treats a hook that is %o as absent', async (absent) => {
     const hooks = { stateChange: absent, asyncError: absent, currentState: absent, grantVote: absent };
     const { leader } = await new Sim().elect((id) => ({ handler: id === 'a' ? new ChanHandler(hooks) : hooks }));
     expect(leader.node.status().errors).toEqual({});
   });
 
-  test('takes a priority or an rng that is null as absent', async () => {
+  test('Node.start() treats a priority or rng that is null as absent', async () => {
     const { leader } = await new Sim(['a']).elect(() => ({ priority: null, rng: null }));
     expect(leader.node.status().priority).toBe(1);
   });
@@ -30,16 +31,16 @@ describe('a method of a node', () => {
     ['transfer', { id: 'b' }, 'id is not an option: the options are to, signal'],
     ['untilLeader', 500, 'untilLeader() was given 500'],
     ['untilLeader', { timeoutMs: 500 }, 'timeoutMs is not an option'],
-  ])('%s(%o) rejects, and the leader stays', async (name, argument, text) => {
+  ])('%s(%o) rejects, and the leader keeps leading', async (name, argument, text) => {
     const sim = new Sim();
     const { leader } = await sim.elect();
     await sim.clock.advance(300);
-    await expect(sim.run(leader.node[name](argument))).rejects.toEqual(refusal(text));
+    await expect(sim.run(leader.node[name](argument))).rejects.toEqual(invalidOption(text));
     await sim.clock.advance(300);
     expect(sim.elected.leader).toBe(leader);
   });
 
-  test('stepDown() can be the listener of a signal', async () => {
+  test('stepDown() can be used as the listener of a process signal', async () => {
     const sim = new Sim();
     const { leader } = await sim.elect();
     await sim.clock.advance(300);
@@ -55,7 +56,7 @@ describe('a method of a node', () => {
     const sim = new Sim(['a']);
     const { node } = (await sim.elect()).leader;
     const work = vi.fn();
-    await expect(sim.run(node.lead(work, options))).rejects.toEqual(refusal(text));
+    await expect(sim.run(node.lead(work, options))).rejects.toEqual(invalidOption(text));
     await sim.clock.advance(300);
     expect(work).not.toHaveBeenCalled();
   });
@@ -70,13 +71,15 @@ describe('a method of a node', () => {
   test.each(['on', 'once', 'off'])('%s() throws for an unknown event', async (method) => {
     const { node } = await new Sim(['a']).start('a');
     const listen = (name) => () => node[method](name, () => undefined);
-    expect(listen('leader')).toThrow(refusal('"leader" is not an event: did you mean leaderChange?'));
-    expect(listen('demoted')).toThrow(refusal('"demoted" is not an event: there are stateChange, elected, deposed'));
+    expect(listen('leader')).toThrow(invalidOption('"leader" is not an event: did you mean leaderChange?'));
+    expect(listen('demoted')).toThrow(
+      invalidOption('"demoted" is not an event: there are stateChange, elected, deposed'),
+    );
   });
 });
 
-describe("node:events, which also listens for 'error',", () => {
-  test('waits for an event without a warning', async () => {
+describe("the helpers of node:events, which also listen for 'error'", () => {
+  test("events.once() waits for a node's event without a warning", async () => {
     const warnings = recordWarnings();
     const sim = new Sim(['a']);
     const { node } = await sim.start('a');
@@ -84,7 +87,7 @@ describe("node:events, which also listens for 'error',", () => {
     expect(await warnings()).toEqual([]);
   });
 
-  test('stops waiting when its signal aborts', async () => {
+  test("events.once() stops waiting for a node's event when its signal aborts", async () => {
     const { node } = await new Sim(['a']).start('a');
     const stop = new AbortController();
     const elected = once(node, 'elected', { signal: stop.signal });
@@ -92,7 +95,7 @@ describe("node:events, which also listens for 'error',", () => {
     await expect(elected).rejects.toMatchObject({ name: 'AbortError' });
   });
 
-  test('iterates over events until the loop is left', async () => {
+  test("events.on() iterates over a node's events until the loop exits", async () => {
     const sim = new Sim(['a']);
     const { node } = await sim.start('a');
     const firstTerm = async () => {

@@ -1,8 +1,8 @@
 /** Rules 9 and 13: a transfer to a node that `grantVote` rejects does not cost an election timeout. */
 import { describe, expect, test } from 'vitest';
-import { Sim } from './sim.js';
+import { Sim } from './sim.ts';
 
-/** Elects a leader, and then gives the positions to the leader, its designated successor and the others, in that order. */
+/** Elects a leader, then assigns `positions` in order to the leader, its designated successor and the others. */
 async function clusterWith(positions) {
   const sim = new Sim([...'abcde'].slice(0, positions.length));
   const positionOf = new Map();
@@ -24,8 +24,8 @@ describe.each(['close', 'stepDown', 'transfer'])('%s() with a successor that a q
     ['only the successor is behind', [2, 1, 2]],
     ['the leader is ahead of everybody, so the successor has to vote', [3, 1, 2]],
     ['two of five are behind', [2, 1, 1, 2, 2]],
-    ['all five differ', [5, 1, 2, 3, 4]],
-  ])('elects another node within a heartbeat interval: %s', async (_what, positions) => {
+    ['all five positions differ', [5, 1, 2, 3, 4]],
+  ])('another node is elected within a heartbeat interval when %s', async (_what, positions) => {
     const { sim, nodes } = await clusterWith(positions);
     expect(await sim.timed(nodes[0][method]())).toBeLessThan(100);
     await sim.clock.advance(5);

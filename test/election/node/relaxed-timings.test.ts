@@ -1,7 +1,7 @@
-/** Timings by name: what a service that blocks its event loop for a while should have. */
+/** The `relaxed` timings preset is meant for services that block their event loop for a while. */
 import { expect, test } from 'vitest';
-import type { TimingsName } from '../../../src/base/timings.js';
-import { Sim } from './sim.js';
+import type { TimingsName } from '../../../src/base/timings.ts';
+import { Sim } from './sim.ts';
 
 /**
  * Counts the losses of leadership while the leader's event loop is blocked for `blockMs`, every five seconds for a
@@ -20,10 +20,10 @@ async function losses(timings: TimingsName, blockMs: number): Promise<number> {
   return [...sim.members.values()].flatMap(({ told }) => told.changes.filter(({ from }) => from === 'LEADER')).length;
 }
 
-test('a service that blocks its event loop for two seconds at a time keeps its leadership with timings relaxed', async () => {
+test('with relaxed timings, a leader whose event loop is blocked for two seconds at a time keeps leading', async () => {
   expect(await losses('relaxed', 2000)).toBe(0);
 });
 
-test('control: with the default ones it loses it each time', async () => {
+test('control: with default timings, a leader loses leadership at every block of two seconds', async () => {
   expect(await losses('default', 2000)).toBe(12);
 });

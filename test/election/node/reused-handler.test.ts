@@ -1,12 +1,12 @@
 // As in nats-io/graft, a ChanHandler can be given to another node after its first one has closed.
 import { expect, test } from 'vitest';
-import { ChanHandler, GraftError, Node } from '../../../src/index.js';
-import { ReplicatedMap } from '../../../src/replica/index.js';
-import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { MockRpcDriver, seededRng } from '../../../src/testing/index.js';
-import { recordWarnings } from '../../support/warnings.js';
-import { Threads, untilLeads } from '../../thread/threads.js';
-import { Sim } from './sim.js';
+import { ChanHandler, GraftError, Node } from '../../../src/index.ts';
+import { ReplicatedMap } from '../../../src/replica/index.ts';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.ts';
+import { MockRpcDriver, seededRng } from '../../../src/testing/index.ts';
+import { recordWarnings } from '../../support/warnings.ts';
+import { Threads, untilLeads } from '../../thread/threads.ts';
+import { Sim } from './sim.ts';
 
 async function readAll(reader, field = 'to') {
   const values = [];
@@ -40,19 +40,22 @@ async function simulated(start) {
   return () => sim.clock.advance(3_000).then(() => sim.run(node.close()));
 }
 
-test.each(Object.entries(STARTS))('each %s has loops of its own, which end when it closes', async (_name, start) => {
-  const handler = new ChanHandler();
-  for (let run = 0; run < 2; run++) {
-    const leadAndClose = await start(handler);
-    const [changes, errors] = [readAll(handler.stateChanges()), readAll(handler.errors(), 'code')];
-    handler.asyncError(new GraftError('DRIVER_FAILED', 'no connection'));
-    await leadAndClose();
-    expect((await changes).join()).toMatch(/^(?!CLOSED).*LEADER.*CLOSED$/);
-    expect(await errors).toContain('DRIVER_FAILED');
-  }
-});
+test.each(Object.entries(STARTS))(
+  'each %s that reuses a ChanHandler gets its own iterators, which end when it closes',
+  async (_name, start) => {
+    const handler = new ChanHandler();
+    for (let run = 0; run < 2; run++) {
+      const leadAndClose = await start(handler);
+      const [changes, errors] = [readAll(handler.stateChanges()), readAll(handler.errors(), 'code')];
+      handler.asyncError(new GraftError('DRIVER_FAILED', 'no connection'));
+      await leadAndClose();
+      expect((await changes).join()).toMatch(/^(?!CLOSED).*LEADER.*CLOSED$/);
+      expect(await errors).toContain('DRIVER_FAILED');
+    }
+  },
+);
 
-test('a loop still ends if the second start has failed', async () => {
+test('an iterator of a reused ChanHandler still ends if the second start has failed', async () => {
   const handler = new ChanHandler();
   await (await STARTS.Node(handler))();
   const sim = new Sim(['a']);
@@ -62,7 +65,7 @@ test('a loop still ends if the second start has failed', async () => {
   expect(await readAll(handler.stateChanges())).toEqual(['CLOSED']);
 });
 
-test('a loop that begins between two nodes ends, and causes a warning if the second then leads unobserved', async () => {
+test('an iterator created between two nodes ends, and the next node warns if it leads with no reader', async () => {
   const warnings = recordWarnings();
   const handler = new ChanHandler();
   for (let run = 0; run < 2; run++) await (await STARTS.Node(handler))();

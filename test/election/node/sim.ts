@@ -1,19 +1,19 @@
 import { onTestFinished } from 'vitest';
-import type { GraftError } from '../../../src/base/errors.js';
-import type { Message } from '../../../src/base/messages.js';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import type { StateChange } from '../../../src/base/node-events.js';
-import type { Handler } from '../../../src/election/node/handler.js';
-import { Node } from '../../../src/election/node/node.js';
-import type { NodeOptions } from '../../../src/election/node/options.js';
-import { MemoryLog } from '../../../src/election/storage/term-log.js';
-import { NodeClock } from '../../../src/testing/clock/node-clock.js';
-import { SimulatedClock } from '../../../src/testing/clock/simulated-clock.js';
-import { MemoryNetwork } from '../../../src/testing/network/memory-network.js';
-import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { seededRng } from '../../../src/testing/random.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import type { Message } from '../../../src/base/messages.ts';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import type { StateChange } from '../../../src/base/node-events.ts';
+import type { Handler } from '../../../src/election/node/handler.ts';
+import { Node } from '../../../src/election/node/node.ts';
+import type { NodeOptions } from '../../../src/election/node/options.ts';
+import { MemoryLog } from '../../../src/election/storage/term-log.ts';
+import { NodeClock } from '../../../src/testing/clock/node-clock.ts';
+import { SimulatedClock } from '../../../src/testing/clock/simulated-clock.ts';
+import { MemoryNetwork } from '../../../src/testing/network/memory-network.ts';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
+import { seededRng } from '../../../src/testing/random.ts';
 
-/** Remembers what a node tells, in the order in which it is told. */
+/** Records the state changes and errors of a node, in order. */
 export class Recorder implements Handler {
   readonly changes: StateChange[] = [];
   readonly errors: GraftError[] = [];
@@ -36,7 +36,7 @@ export class Recorder implements Handler {
   }
 }
 
-/** A node of a {@link Sim}, with what belongs to its process. */
+/** A node of a {@link Sim}, with its own clock and its recorded events. */
 export interface Member {
   readonly node: Node;
   readonly clock: NodeClock;
@@ -45,7 +45,7 @@ export interface Member {
 
 export const CLUSTER = parseClusterName('test');
 
-/** A simulated world of nodes: one clock beneath, one network, everything repeatable. */
+/** A deterministic simulation of nodes that share one base clock and one network. */
 export class Sim {
   readonly clock = new SimulatedClock();
   readonly network = new MemoryNetwork({ clock: this.clock, delayMs: 1 });
@@ -58,7 +58,7 @@ export class Sim {
     onTestFinished(() => this.end());
   }
 
-  /** Everything that a node needs; what the test cares about replaces it. */
+  /** Returns complete options for a node, with `changes` overriding the defaults. */
   options(id: string, changes: Partial<NodeOptions> = {}, clock = new NodeClock(this.clock)): NodeOptions {
     this.#seed += 1;
     return {
@@ -82,14 +82,14 @@ export class Sim {
     return member;
   }
 
-  /** Starts a node for each voter and waits until one leads and the others know. */
+  /** Starts a node for each voter, and waits until one leads and the others know it. */
   async elect(changes: (id: string) => Partial<NodeOptions> = () => ({})): Promise<Elected> {
     for (const id of this.voters) await this.start(id, changes(id));
     await this.clock.advanceUntil(() => this.isAgreed(), 10_000);
     return this.elected;
   }
 
-  /** Tells whether one node leads and all other members know it. */
+  /** Returns whether one node leads and all other members know it. */
   isAgreed(): boolean {
     const leaders = new Set([...this.members.values()].map(({ node }) => node.leader));
     const [leader] = leaders;
@@ -112,19 +112,19 @@ export class Sim {
     return member;
   }
 
-  /** The machine of `id` loses its power: nothing runs there any more, and nothing is said. */
+  /** Simulates a power cut on the machine of `id`: its timers stop, and it sends no more messages. */
   crash(id: string): void {
     this.member(id).clock.kill();
     this.network.isolate(id);
     this.members.delete(id);
   }
 
-  /** Lets time pass until `promise` has settled, and settles as it does. */
+  /** Advances the clock until `promise` settles, and returns its result. */
   async run<T>(promise: Promise<T>, limitMs = 60_000): Promise<T> {
     return await this.clock.settled(promise, limitMs);
   }
 
-  /** As {@link run}; resolves with how long it took, in simulated milliseconds. */
+  /** Like {@link run}, but resolves with the elapsed simulated time in milliseconds. */
   async timed(promise: Promise<unknown>, limitMs = 60_000): Promise<number> {
     const startMs = this.clock.nowMs();
     await this.run(promise, limitMs);
@@ -146,7 +146,7 @@ export class Sim {
 export interface Elected {
   readonly leader: Member;
   readonly heir: Member;
-  /** A follower that is not the heir, where there are two. */
+  /** A follower other than the designated successor, if there are at least two followers. */
   readonly other: Member;
   readonly followers: readonly Member[];
 }

@@ -1,25 +1,27 @@
-/** Wrong use is an error with a code and the value (docs/reference/errors.md), and a start that fails leaves nothing behind. */
+/**
+ * Invalid options cause an error with a code and the offending value (docs/reference/errors.md). A failed start leaves
+ * nothing behind.
+ */
 import { execFile } from 'node:child_process';
-import { access, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { access, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { GraftError } from '../../../src/base/errors.js';
-import { parseNodeId } from '../../../src/base/names.js';
-import { Node } from '../../../src/election/node/node.js';
-import type { NodeOptions } from '../../../src/election/node/options.js';
-import type { DriverContext, RpcDriver } from '../../../src/election/rpc-driver.js';
-import { FileLog } from '../../../src/election/storage/file-log.js';
-import { MemoryLog } from '../../../src/election/storage/term-log.js';
-import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { compiledSourceDir } from '../../support/compiled.js';
-import { FaultyLog } from './faulty-log.js';
-import { Sim } from './sim.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { Node } from '../../../src/election/node/node.ts';
+import type { NodeOptions } from '../../../src/election/node/options.ts';
+import type { DriverContext, RpcDriver } from '../../../src/election/rpc-driver.ts';
+import { FileLog } from '../../../src/election/storage/file-log.ts';
+import { MemoryLog } from '../../../src/election/storage/term-log.ts';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { FaultyLog } from './faulty-log.ts';
+import { Sim } from './sim.ts';
 
 const execute = promisify(execFile);
 
-/** Counts what a node does with its driver; `init` does what the test says. */
+/** Counts the calls of `init` and `close`. The test supplies the behaviour of `init`. */
 class ProbeDriver implements RpcDriver {
   inits = 0;
   closes = 0;
@@ -44,16 +46,10 @@ class ProbeDriver implements RpcDriver {
   }
 }
 
-async function scratch(): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'graft-node-'));
-  onTestFinished(() => rm(directory, { recursive: true }));
-  return directory;
-}
-
 /** Options as a JavaScript user may write them, with wrong types. */
 type Loose = Record<string, unknown>;
 
-describe('options that are missing or wrong are refused, with the code and the value, before anything is opened', () => {
+describe('missing or invalid options are rejected with a code and the value, before anything is opened', () => {
   const cases: readonly [title: string, changes: Loose, code: string, ...mentioned: string[]][] = [
     ['no cluster', { cluster: undefined }, 'INVALID_CLUSTER', 'undefined'],
     ['an empty cluster name', { cluster: { name: '', size: 3 } }, 'INVALID_CLUSTER', '""'],
@@ -61,29 +57,29 @@ describe('options that are missing or wrong are refused, with the code and the v
     ['size 0', { cluster: { name: 'x', size: 0 } }, 'INVALID_CLUSTER', '0'],
     ['no voters', { cluster: { name: 'x', voters: [] } }, 'INVALID_CLUSTER', 'empty'],
     ['voters and size', { cluster: { name: 'x', voters: ['a'], size: 1 } }, 'INVALID_CLUSTER', 'voters', 'size'],
-    ['a voter twice', { cluster: { name: 'x', voters: ['a', 'a'] } }, 'INVALID_CLUSTER', '"a"'],
+    ['a duplicate voter', { cluster: { name: 'x', voters: ['a', 'a'] } }, 'INVALID_CLUSTER', '"a"'],
     ['an id with a dot', { id: 'a.b' }, 'INVALID_ID', '"a.b"'],
-    ['an id outside voters', { id: 'z' }, 'INVALID_OPTION', '"z"', 'a, b, c'],
-    ['a text as handler', { handler: 'stateChange' }, 'INVALID_OPTION', '"stateChange"'],
+    ['an id that is not in voters', { id: 'z' }, 'INVALID_OPTION', '"z"', 'a, b, c'],
+    ['a string as handler', { handler: 'stateChange' }, 'INVALID_OPTION', '"stateChange"'],
     ['null as handler', { handler: null }, 'INVALID_OPTION', 'null'],
     ['no driver', { rpc: undefined }, 'MISSING_DRIVER', 'undefined'],
     ['a driver without close', { rpc: { init() {}, broadcast() {}, send() {} } }, 'MISSING_DRIVER', 'an object'],
     ['no log', { log: undefined }, 'MISSING_LOG', 'undefined'],
     ['an empty path', { log: '' }, 'MISSING_LOG', '""'],
-    ['a log that is none', { log: { open() {} } }, 'MISSING_LOG', 'an object'],
+    ['a log without save and close', { log: { open() {} } }, 'MISSING_LOG', 'an object'],
     ['priority 256', { priority: 256 }, 'INVALID_OPTION', '256'],
     ['a negative drain timeout', { drainTimeoutMs: -1 }, 'INVALID_OPTION', '-1'],
-    ['an endless drain timeout', { drainTimeoutMs: Number.POSITIVE_INFINITY }, 'INVALID_OPTION', 'Infinity'],
-    ['a drain timeout in words', { drainTimeoutMs: '5s' }, 'INVALID_OPTION', '"5s"'],
+    ['an infinite drain timeout', { drainTimeoutMs: Number.POSITIVE_INFINITY }, 'INVALID_OPTION', 'Infinity'],
+    ['a string as drain timeout', { drainTimeoutMs: '5s' }, 'INVALID_OPTION', '"5s"'],
     [
-      'a heartbeat of half the election timeout',
+      'a heartbeat interval of half the election timeout',
       { timings: { heartbeatIntervalMs: 250 } },
       'CONTRADICTING_TIMINGS',
       '250',
       '500',
     ],
     [
-      'a longest election timeout below the shortest',
+      'a maximum election timeout below the minimum',
       { timings: { electionTimeoutMaxMs: 400 } },
       'CONTRADICTING_TIMINGS',
       '400',
@@ -91,30 +87,30 @@ describe('options that are missing or wrong are refused, with the code and the v
     ],
     ['a timing of 0', { timings: { electionTimeoutMinMs: 0 } }, 'INVALID_OPTION', '0'],
     ['interop with voters', { interop: true }, 'INVALID_OPTION', 'interop', 'cluster.voters'],
-    ['a voter that only observes', { observer: true }, 'INVALID_OPTION', '"a"', 'observer'],
-    ['an observer in words', { observer: 'yes' }, 'INVALID_OPTION', '"yes"'],
-    ['an option that there is none', { banana: 3 }, 'INVALID_OPTION', 'banana', 'drainTimeoutMs'],
-    ['one by the name of what every object has', { toString: 3 }, 'INVALID_OPTION', 'toString'],
+    ['an observer that is listed as a voter', { observer: true }, 'INVALID_OPTION', '"a"', 'observer'],
+    ['a string as observer', { observer: 'yes' }, 'INVALID_OPTION', '"yes"'],
+    ['an unknown option', { banana: 3 }, 'INVALID_OPTION', 'banana', 'drainTimeoutMs'],
+    ['an unknown option named like a method of Object.prototype', { toString: 3 }, 'INVALID_OPTION', 'toString'],
     [
-      'timings among the options',
+      'timings at the top level',
       { electionTimeoutMinMs: 2000, heartbeatIntervalMs: 50 },
       'INVALID_OPTION',
       'electionTimeoutMinMs is no',
       'did you mean timings.electionTimeoutMinMs?',
     ],
-    ['voters among the options', { voters: ['a'] }, 'INVALID_OPTION', 'did you mean cluster.voters?'],
-    ['a timing that there is none', { timings: { leaseMs: 3 } }, 'INVALID_OPTION', 'timings.leaseMs', 'maxClockDrift'],
+    ['voters at the top level', { voters: ['a'] }, 'INVALID_OPTION', 'did you mean cluster.voters?'],
+    ['an unknown timing', { timings: { leaseMs: 3 } }, 'INVALID_OPTION', 'timings.leaseMs', 'maxClockDrift'],
     [
-      'something else in the cluster',
+      'an unknown cluster field',
       { cluster: { name: 'x', size: 1, sizes: 3 } },
       'INVALID_OPTION',
       'cluster.sizes is no',
       'did you mean cluster.size?',
     ],
-    ['a thread', { thread: {} }, 'INVALID_OPTION', 'thread is no'],
+    ['the thread option', { thread: {} }, 'INVALID_OPTION', 'thread is no'],
   ];
 
-  test.each(cases)('%s: %o', async (_title, changes, code, ...mentioned) => {
+  test.each(cases)('start() rejects %s: %o', async (_title, changes, code, ...mentioned) => {
     const sim = new Sim();
     const log = new FaultyLog();
     const rpc = new ProbeDriver();
@@ -130,7 +126,7 @@ describe('options that are missing or wrong are refused, with the code and the v
     });
   });
 
-  test('no options at all', async () => {
+  test('start() rejects a call without options', async () => {
     const nothing: unknown = undefined;
     await expect(Node.start(nothing as NodeOptions)).rejects.toMatchObject({
       code: 'INVALID_OPTION',
@@ -138,16 +134,16 @@ describe('options that are missing or wrong are refused, with the code and the v
     });
   });
 
-  test('a path of options that are wrong is not even created', async () => {
-    const path = join(await scratch(), 'graft.log');
+  test('start() does not create the vote file if the options are invalid', async () => {
+    const path = join(scratchDirectory(), 'graft.log');
     await expect(Node.start(new Sim().options('z', { log: path }))).rejects.toMatchObject({ code: 'INVALID_OPTION' });
     await expect(access(path)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 });
 
-describe('a start that fails at a step leaves nothing running', () => {
-  test('log corrupt: LOG_CORRUPT names the file, the driver is never begun, the lock is gone', async () => {
-    const directory = await scratch();
+describe('a start that fails at any step leaves nothing running', () => {
+  test('a corrupt vote file fails the start with LOG_CORRUPT before the driver is initialized, and leaves no lock', async () => {
+    const directory = scratchDirectory();
     const path = join(directory, 'graft.log');
     await writeFile(path, 'not a log');
     const sim = new Sim();
@@ -160,8 +156,8 @@ describe('a start that fails at a step leaves nothing running', () => {
     expect(await readdir(directory)).toEqual(['graft.log']);
   });
 
-  test('log locked by another node of this process: LOG_LOCKED, and that node keeps it', async () => {
-    const path = join(await scratch(), 'graft.log');
+  test('a vote file that is open in this process fails the start with LOG_LOCKED, and its owner can still save', async () => {
+    const path = join(scratchDirectory(), 'graft.log');
     const owner = new FileLog(path);
     onTestFinished(() => owner.close());
     await owner.open();
@@ -172,7 +168,7 @@ describe('a start that fails at a step leaves nothing running', () => {
     await owner.save({ term: 1, votedFor: undefined, nodeId: undefined, isNew: false });
   });
 
-  test('one log object given to two nodes: the second is refused and does not close the log of the first', async () => {
+  test('a second node with the same log object fails with LOG_LOCKED, and does not close the log of the first', async () => {
     const sim = new Sim(['a']);
     const log = new FaultyLog();
     const { leader } = await sim.elect(() => ({ log }));
@@ -181,7 +177,7 @@ describe('a start that fails at a step leaves nothing running', () => {
     expect(leader.node.isLeader()).toBe(true);
   });
 
-  test('the log belongs to another id: LOG_OWNED_BY_OTHER_ID with both, released', async () => {
+  test('a log of another id fails the start with LOG_OWNED_BY_OTHER_ID, which names both ids, and is released', async () => {
     const sim = new Sim();
     const log = new MemoryLog();
     await sim.run((await Node.start(sim.options('b', { log }))).close());
@@ -193,7 +189,7 @@ describe('a start that fails at a step leaves nothing running', () => {
     expect(sim.clock.pendingTimers).toBe(0);
   });
 
-  test('no id where voters are listed and the log holds none: INVALID_OPTION, and nothing is saved', async () => {
+  test('with a voter list and no given or stored id, the start fails with INVALID_OPTION and saves nothing', async () => {
     const log = new FaultyLog();
     await expect(Node.start({ ...new Sim().options('a', { log }), id: undefined })).rejects.toMatchObject({
       code: 'INVALID_OPTION',
@@ -202,7 +198,7 @@ describe('a start that fails at a step leaves nothing running', () => {
     expect({ saved: log.saved, isOpen: log.isOpen }).toEqual({ saved: [], isOpen: false });
   });
 
-  test('the first write fails: LOG_WRITE_FAILED with the cause, driver never begun, log released', async () => {
+  test('a failed first write rejects with LOG_WRITE_FAILED before the driver is initialized, and releases the log', async () => {
     const sim = new Sim();
     const log = new FaultyLog();
     const full = new Error('ENOSPC');
@@ -219,7 +215,7 @@ describe('a start that fails at a step leaves nothing running', () => {
     });
   });
 
-  test('the driver cannot listen: its error, as it is; log released, driver left to itself', async () => {
+  test('if the driver fails to initialize, start() rethrows its error, releases the log and does not close the driver', async () => {
     const sim = new Sim();
     const log = new FaultyLog();
     const failure = new GraftError('DRIVER_FAILED', 'no server');
@@ -232,33 +228,32 @@ describe('a start that fails at a step leaves nothing running', () => {
     });
   });
 
-  test('the driver is another node’s: DRIVER_IN_USE, and that node goes on leading with it', async () => {
+  test('a driver that another node uses fails the start with DRIVER_IN_USE, and keeps working for that node', async () => {
     const sim = new Sim(['a']);
     const rpc = new MockRpcDriver(sim.network);
     const { leader } = await sim.elect(() => ({ rpc }));
     await expect(Node.start(sim.options('a', { rpc }))).rejects.toMatchObject({ code: 'DRIVER_IN_USE' });
-    const stranger = parseNodeId('z');
-    sim.inject('a', { kind: 'heartbeat', term: 9, leader: stranger, round: 1, heir: undefined, incarnation: 5 });
+    const unknownPeer = parseNodeId('z');
+    sim.inject('a', { kind: 'heartbeat', term: 9, leader: unknownPeer, round: 1, heir: undefined, incarnation: 5 });
     await sim.clock.advanceUntil(() => leader.told.codes.includes('UNLISTED_VOTER'), 1000);
     expect(leader.node.isLeader()).toBe(true);
   });
 
-  test('a log whose close rejects does not hide why the start failed', async () => {
+  test('a log whose close() rejects does not hide why the start failed', async () => {
     const log = new FaultyLog();
     log.onClose = () => Promise.reject(new Error('close failed'));
     const rpc = new ProbeDriver(() => Promise.reject(new GraftError('DRIVER_FAILED', 'no server')));
     await expect(Node.start(new Sim().options('a', { log, rpc }))).rejects.toMatchObject({ code: 'DRIVER_FAILED' });
   });
 
-  test('the process of a failed start ends by itself', async () => {
-    const compiled = await compiledSourceDir();
+  test('a process exits by itself after a failed start', async () => {
     const script = `
-      const { Node } = await import(${JSON.stringify(`file://${compiled}/election/node/node.js`)});
+      const { Node } = await import(${JSON.stringify(import.meta.resolve('../../../src/election/node/node.ts'))});
       const rpc = { init: async () => { throw new Error('no server'); }, broadcast() {}, send() {}, close: async () => {} };
       const cluster = { name: 'x', voters: ['a'] };
       await Node.start({ cluster, id: 'a', rpc, log: process.argv[1] }).catch((error) => console.log(error.message));
     `;
-    const path = join(await scratch(), 'graft.log');
+    const path = join(scratchDirectory(), 'graft.log');
     const { stdout } = await execute(process.execPath, ['--input-type=module', '-e', script, path], {
       timeout: 30_000,
     });
@@ -266,16 +261,16 @@ describe('a start that fails at a step leaves nothing running', () => {
   });
 });
 
-describe('AbortSignal of a start', () => {
+describe('the AbortSignal of start()', () => {
   const reason = new Error('changed my mind');
 
-  test('aborted already: rejects with its reason and opens nothing', async () => {
+  test('start() with an already aborted signal rejects with its reason, and opens nothing', async () => {
     const log = new FaultyLog();
     await expect(Node.start(new Sim().options('a', { log, signal: AbortSignal.abort(reason) }))).rejects.toBe(reason);
     expect(log.opens).toBe(0);
   });
 
-  test('aborted while the log opens: the log is released and the driver never begun', async () => {
+  test('an abort while the log opens releases the log, and the driver is never initialized', async () => {
     const log = new FaultyLog();
     const rpc = new ProbeDriver();
     const abort = new AbortController();
@@ -285,7 +280,7 @@ describe('AbortSignal of a start', () => {
     expect({ isOpen: log.isOpen, inits: rpc.inits }).toEqual({ isOpen: false, inits: 0 });
   });
 
-  test('aborted while the id is saved: likewise', async () => {
+  test('an abort before the id is saved releases the log, and the driver is never initialized', async () => {
     const log = new FaultyLog();
     log.hang();
     const rpc = new ProbeDriver();
@@ -297,7 +292,7 @@ describe('AbortSignal of a start', () => {
     expect({ isOpen: log.isOpen, inits: rpc.inits }).toEqual({ isOpen: false, inits: 0 });
   });
 
-  test('aborted during init of a driver that heeds it: rejects, the log is released', async () => {
+  test('an abort during init() of a driver that honours the signal rejects the start, and releases the log', async () => {
     const sim = new Sim();
     const log = new FaultyLog();
     const abort = new AbortController();
@@ -311,7 +306,7 @@ describe('AbortSignal of a start', () => {
     expect({ isOpen: log.isOpen, timers: sim.clock.pendingTimers }).toEqual({ isOpen: false, timers: 0 });
   });
 
-  test('aborted during init of a driver that listens all the same: that driver is closed again', async () => {
+  test('an abort during init() of a driver that ignores the signal rejects the start, and closes the driver', async () => {
     const sim = new Sim();
     const log = new FaultyLog();
     const abort = new AbortController();
@@ -324,7 +319,7 @@ describe('AbortSignal of a start', () => {
     });
   });
 
-  test('aborted after the start: nothing happens', async () => {
+  test('an abort after start() has resolved has no effect', async () => {
     const sim = new Sim(['a']);
     const abort = new AbortController();
     const { leader } = await sim.elect(() => ({ signal: abort.signal }));
@@ -337,7 +332,7 @@ describe('AbortSignal of a start', () => {
 describe('identity (rule 4)', () => {
   const size = { cluster: { name: 'test', size: 1 } } as const;
 
-  test('an id that is not given is drawn once, kept in the log before anybody hears of it, and found there again', async () => {
+  test('a generated id is persisted before the driver is initialized, and is reused after a restart', async () => {
     const sim = new Sim();
     const log = new FaultyLog();
     let savedAtInit = 0;
@@ -357,7 +352,7 @@ describe('identity (rule 4)', () => {
     await sim.run(second.close());
   });
 
-  test('an observer with a log keeps its drawn id there too', async () => {
+  test('an observer with a log keeps its generated id across a restart', async () => {
     const sim = new Sim();
     const log = new MemoryLog();
     const start = () => Node.start({ ...sim.options('a', { log, observer: true }), id: undefined });
@@ -377,8 +372,8 @@ describe('identity (rule 4)', () => {
   });
 });
 
-describe('what arrives before the node has started', () => {
-  test('is lost and harms nothing, from a driver that delivers during init', async () => {
+describe('messages that arrive before the node has started', () => {
+  test('a message that the driver delivers during init() has no effect', async () => {
     const sim = new Sim(['a', 'b']);
     const rpc = new ProbeDriver(async () => {
       rpc.context?.receive({

@@ -1,12 +1,12 @@
-/** Warnings about timings are rare, and come only if the reason lasts. */
+/** Warnings about timings are rare, and are reported only if their cause persists. */
 import { describe, expect, test } from 'vitest';
-import { parseTimings, type Timings } from '../../../src/base/timings.js';
-import { type Measured, NOTHING_MEASURED } from '../../../src/election/core/tuning/measured.js';
-import { TimingsWatch } from '../../../src/election/node/timings-watch.js';
+import { parseTimings, type Timings } from '../../../src/base/timings.ts';
+import { type Measured, NOTHING_MEASURED } from '../../../src/election/core/tuning/measured.ts';
+import { TimingsWatch } from '../../../src/election/node/timings-watch.ts';
 
 const MINUTE = 60_000;
 
-/** A leader that is checked every second, with round trips as the test says. */
+/** A leader that is checked every second. The test sets its round-trip time. */
 class Watched {
   readonly codes: string[] = [];
   nowMs = 0;
@@ -39,7 +39,7 @@ class Watched {
 }
 
 describe('timings that are too tight', () => {
-  test('are reported at the second check in a row that finds them so, and not again for six hours', () => {
+  test('tight timings are reported at the second consecutive check that finds them, and not again for six hours', () => {
     const watched = new Watched();
     watched.roundTripMs = 300;
     watched.run(1.9);
@@ -50,7 +50,7 @@ describe('timings that are too tight', () => {
     expect(watched.codes).toEqual(['TIMINGS_TOO_TIGHT', 'TIMINGS_TOO_TIGHT']);
   });
 
-  test('every other minute are not reported; two minutes in a row are', () => {
+  test('timings that are tight every other minute are not reported, but two consecutive minutes are', () => {
     const watched = new Watched();
     for (let minute = 0; minute < 60; minute++) {
       watched.roundTripMs = minute % 2 === 0 ? 300 : 1;
@@ -62,7 +62,7 @@ describe('timings that are too tight', () => {
     expect(watched.codes).toEqual(['TIMINGS_TOO_TIGHT']);
   });
 
-  test('are reported by the leader, and not by a former leader', () => {
+  test('tight timings are reported by the leader, and not by a former leader', () => {
     const watched = new Watched();
     watched.run(5);
     watched.leads = false;

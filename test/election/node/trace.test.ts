@@ -1,17 +1,18 @@
 /**
- * docs/operations/monitoring.md: what is published on node:diagnostics_channel, and that it costs nothing while nobody listens.
+ * What a node publishes on node:diagnostics_channel, and that this costs nothing without a subscriber
+ * (docs/operations/monitoring.md).
  */
 import { describe, expect, test, vi } from 'vitest';
-import { Elector } from '../../../src/election/core/elector.js';
-import { LEASE_MS } from '../core/electors.js';
-import { on, published } from './channels.js';
-import { FaultyLog } from './faulty-log.js';
-import { Sim } from './sim.js';
+import { Elector } from '../../../src/election/core/elector.ts';
+import { LEASE_MS } from '../core/electors.ts';
+import { on, published } from './channels.ts';
+import { FaultyLog } from './faulty-log.ts';
+import { Sim } from './sim.ts';
 
-const heard = { kind: 'heartbeat', term: 50, round: 1, heir: undefined } as const;
+const newerHeartbeat = { kind: 'heartbeat', term: 50, round: 1, heir: undefined } as const;
 
-describe('the election of a leader of three is published', () => {
-  test('as an election that was started and won, once, and as the states that led there', async () => {
+describe('an election among three voters', () => {
+  test('a successful election is published once as started and once as won, along with the state changes', async () => {
     const all = published();
     const sim = new Sim();
     const { leader } = await sim.elect();
@@ -29,7 +30,7 @@ describe('the election of a leader of three is published', () => {
     expect(changes.at(-1)).toMatchObject({ to: 'LEADER', term });
   });
 
-  test('as the answers of the others, each after its vote was made durable', async () => {
+  test('each granted vote is published after it was persisted', async () => {
     const all = published();
     const sim = new Sim();
     const { leader } = await sim.elect();
@@ -45,7 +46,7 @@ describe('the election of a leader of three is published', () => {
     }
   });
 
-  test('as who leads, by each of them', async () => {
+  test('every voter publishes the new leader and its term', async () => {
     const all = published();
     const sim = new Sim();
     const { leader } = await sim.elect();
@@ -56,8 +57,8 @@ describe('the election of a leader of three is published', () => {
   });
 });
 
-describe('while it leads', () => {
-  test('every answer that prolongs the lease is published with what is left of it, and every round trip', async () => {
+describe('a stable leader', () => {
+  test('a leader publishes each lease renewal with the remaining time, and each heartbeat round trip', async () => {
     const sim = new Sim();
     const { leader, followers } = await sim.elect();
     await sim.clock.advance(500);
@@ -66,7 +67,7 @@ describe('while it leads', () => {
     const leases = on('graft-election:lease', all);
     expect(leases.length).toBeGreaterThanOrEqual(9);
     expect(leases.length).toBeLessThanOrEqual(11);
-    // There and back takes two milliseconds, and the lease is counted from when the heartbeat was sent.
+    // A round trip takes two milliseconds, and the lease counts from when the heartbeat was sent.
     for (const { id, term, leaseLeftMs } of leases) {
       expect([id, term]).toEqual([leader.node.id, leader.node.term]);
       expect(leaseLeftMs).toBeCloseTo(LEASE_MS - 2);
@@ -77,7 +78,7 @@ describe('while it leads', () => {
     for (const { roundTripMs } of trips) expect(roundTripMs).toBeCloseTo(2);
   });
 
-  test('a single voter prolongs its own lease with every heartbeat', async () => {
+  test('a single voter publishes a lease renewal for every heartbeat, but no round trips', async () => {
     const sim = new Sim(['a']);
     await sim.elect();
     const all = published();
@@ -87,8 +88,8 @@ describe('while it leads', () => {
   });
 });
 
-describe('an election that is lost', () => {
-  test('to a leader that is heard is published with the reason', async () => {
+describe('a lost election', () => {
+  test('an election that is lost to the leader of a newer term is published with the reason newerTerm', async () => {
     const sim = new Sim();
     const { leader } = await sim.elect();
     const [one] = sim.elected.followers;
@@ -98,8 +99,12 @@ describe('an election that is lost', () => {
     await sim.clock.advanceUntil(() => on('graft-election:election', all).length > 0, 5000);
     const [started] = on('graft-election:election', all);
     if (started === undefined) throw new Error('nobody has stood');
-    // Heard before any vote comes back: somebody leads a newer term.
-    sim.inject(started.id, { ...heard, leader: leader.node.id, incarnation: leader.node.status().incarnation });
+    // A heartbeat of a newer term arrives before any vote response.
+    sim.inject(started.id, {
+      ...newerHeartbeat,
+      leader: leader.node.id,
+      incarnation: leader.node.status().incarnation,
+    });
     await sim.clock.advance(0);
     expect(on('graft-election:election', all)).toEqual([
       expect.objectContaining({ outcome: 'started', id: started.id }),
@@ -107,7 +112,7 @@ describe('an election that is lost', () => {
     ]);
   });
 
-  test('because nobody answered, and again in the next term where nobody is asked first', async () => {
+  test('an election that times out is published as lost, and without pre-vote the next one starts in a new term', async () => {
     const all = published();
     const sim = new Sim();
     await sim.start('a', { preVote: false });
@@ -119,7 +124,7 @@ describe('an election that is lost', () => {
     ]);
   });
 
-  test('because its node closes', async () => {
+  test('an election whose candidate closes is published as lost, with the reason closed', async () => {
     const all = published();
     const sim = new Sim();
     const { node } = await sim.start('a', { preVote: false });
@@ -130,7 +135,7 @@ describe('an election that is lost', () => {
 });
 
 describe('a vote', () => {
-  test('that is refused is published with the reason', async () => {
+  test('a rejected vote request is published with the reason', async () => {
     const sim = new Sim();
     const { leader, other } = await sim.elect();
     const all = published();
@@ -153,7 +158,7 @@ describe('a vote', () => {
     ]);
   });
 
-  test('that could not be made durable is not published, and the write that failed is', async () => {
+  test('a vote that could not be persisted is not published, but the failed write is', async () => {
     const sim = new Sim(['a', 'b']);
     const log = new FaultyLog();
     await sim.start('b', { log, priority: 0 });
@@ -172,7 +177,7 @@ describe('a vote', () => {
     );
   });
 
-  test('in the name of the outgoing leader says so, and so does the election', async () => {
+  test('the election and the votes of a leadership transfer are published with transfer: true', async () => {
     const sim = new Sim();
     const { leader } = await sim.elect();
     const all = published();
@@ -186,7 +191,7 @@ describe('a vote', () => {
     for (const vote of votes) expect(vote).toMatchObject({ transfer: true, granted: true });
   });
 
-  test('that is asked for by the voter too many is refused as inDoubt', async () => {
+  test('a surplus voter causes a vote rejection that is published with the reason inDoubt', async () => {
     const sim = new Sim(['a', 'b']);
     const cluster = { name: 'test', size: 2 };
     await sim.elect(() => ({ cluster }));
@@ -213,8 +218,8 @@ test('the duration of a write is measured by the clock of its node', async () =>
   expect(on('graft-election:persist', all).find(({ durationMs }) => durationMs > 0)?.durationMs).toBeCloseTo(70, -1);
 });
 
-describe('while nobody has subscribed', () => {
-  test('an idle cluster is asked for nothing but the time that each answer took, however long it runs', async () => {
+describe('without a subscriber', () => {
+  test('without a subscriber, an idle cluster computes no trace data except heartbeat round-trip times', async () => {
     const refusalOf = vi.spyOn(Elector.prototype, 'refusalOf');
     const roundTripMs = vi.spyOn(Elector.prototype, 'roundTripMs');
     const leaseLeftMs = vi.spyOn(Elector.prototype, 'leaseLeftMs');
@@ -223,11 +228,11 @@ describe('while nobody has subscribed', () => {
     for (const spy of [refusalOf, roundTripMs, leaseLeftMs]) spy.mockClear();
     await sim.clock.advance(2000);
     expect([refusalOf, leaseLeftMs].map(({ mock }) => mock.calls.length)).toEqual([0, 0]);
-    // Timings are judged by these, whoever listens: each answer is timed once.
+    // The timing warnings need round-trip times even without a subscriber, so each response is timed once.
     const timed = roundTripMs.mock.calls.length;
     expect(timed).toBeGreaterThanOrEqual(2 * 19);
     expect(timed).toBeLessThanOrEqual(2 * 21);
-    // Control: with a subscriber, the elector is asked.
+    // Control: with a subscriber, the elector is queried.
     const all = published();
     await sim.clock.advance(200);
     expect(roundTripMs).toHaveBeenCalledTimes(timed + on('graft-election:heartbeat', all).length);
@@ -237,7 +242,7 @@ describe('while nobody has subscribed', () => {
   });
 });
 
-test('who subscribes late misses what was before, and nothing else', async () => {
+test('a late subscriber receives the events after it subscribed, and no earlier ones', async () => {
   const sim = new Sim();
   const { leader } = await sim.elect();
   const all = published();

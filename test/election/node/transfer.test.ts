@@ -1,13 +1,13 @@
 /**
- * Rules 9 and 10: leadership is handed to an heir that campaigns at once. The former leader never leads that term
- * again.
+ * Rules 9 and 10: leadership is transferred to a successor, which campaigns immediately. The former leader never leads
+ * that term again.
  */
 import { describe, expect, test } from 'vitest';
-import { decodeFrame } from '../../../src/election/wire/codec.js';
-import { Sim } from './sim.js';
+import { decodeFrame } from '../../../src/election/wire/codec.ts';
+import { Sim } from './sim.ts';
 
 describe('transfer()', () => {
-  test('goes to the heir of three within milliseconds and resolves with its id', async () => {
+  test('transfer() makes the designated successor the leader within 20 ms, and resolves with its id', async () => {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     await sim.clock.advance(300);
@@ -23,19 +23,19 @@ describe('transfer()', () => {
     expect(heir.node.fencingToken).toBe(2);
   });
 
-  test('goes to a named voter that is not the heir', async () => {
+  test('transfer() can target a voter other than the designated successor', async () => {
     const sim = new Sim();
     const { leader, other } = await sim.elect();
     await sim.clock.advance(300);
     expect(await sim.run(leader.node.transfer({ to: other.node.id }))).toBe(other.node.id);
   });
 
-  const refused: readonly [string, string, string][] = [
+  const invalidTargets: readonly [string, string, string][] = [
     ['a voter that does not exist', 'z', 'NO_HEIR'],
-    ['text that is no id', 'b.c', 'INVALID_ID'],
+    ['an invalid id', 'b.c', 'INVALID_ID'],
     ['an empty id', '', 'INVALID_ID'],
   ];
-  test.each(refused)('to %s is refused, and leadership stays', async (_what, to, code) => {
+  test.each(invalidTargets)('a transfer to %s is rejected, and the leader keeps leading', async (_what, to, code) => {
     const sim = new Sim();
     const { leader } = await sim.elect();
     await sim.clock.advance(300);
@@ -47,13 +47,13 @@ describe('transfer()', () => {
     expect(leader.told.changes.filter(({ from }) => from === 'LEADER')).toEqual([]);
   });
 
-  test('to itself is refused: it is no heir of its own', async () => {
+  test('a transfer from the leader to itself is rejected with NO_HEIR', async () => {
     const sim = new Sim();
     const { leader } = await sim.elect();
     await expect(leader.node.transfer({ to: leader.node.id })).rejects.toMatchObject({ code: 'NO_HEIR' });
   });
 
-  test('on a follower: NOT_LEADER, with who leads', async () => {
+  test('transfer() on a follower rejects with NOT_LEADER, and names the leader', async () => {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     await expect(heir.node.transfer()).rejects.toMatchObject({
@@ -62,7 +62,7 @@ describe('transfer()', () => {
     });
   });
 
-  test('on the only voter, and among witnesses: NO_HEIR, and leadership stays', async () => {
+  test('a leader that is alone or has only witnesses rejects transfer() with NO_HEIR, and keeps leading', async () => {
     const alone = new Sim(['a']);
     const { leader } = await alone.elect();
     await expect(leader.node.transfer()).rejects.toMatchObject({ code: 'NO_HEIR' });
@@ -75,7 +75,7 @@ describe('transfer()', () => {
     expect(among.leader.node.isLeader()).toBe(true);
   });
 
-  test('whose first TimeoutNow is lost still succeeds, within tens of milliseconds: it is repeated', async () => {
+  test('a transfer whose first TimeoutNow is lost succeeds within 100 ms, because the message is repeated', async () => {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     await sim.clock.advance(300);
@@ -93,7 +93,7 @@ describe('transfer()', () => {
     expect(leader.node.leader).toBe(heir.node.id);
   });
 
-  test('to an heir that has just died goes to the next one', async () => {
+  test('a transfer goes to another voter if the designated successor has just crashed', async () => {
     const sim = new Sim();
     const { leader, heir, other } = await sim.elect();
     await sim.clock.advance(300);
@@ -101,23 +101,23 @@ describe('transfer()', () => {
     expect(await sim.run(leader.node.transfer())).toBe(other.node.id);
   });
 
-  test('when everybody else has just died: NO_SUCCESSOR after electionTimeoutMax, and leadership is gone', async () => {
+  test('if all followers crashed, transfer() rejects with NO_SUCCESSOR after electionTimeoutMaxMs, and leadership ends', async () => {
     const sim = new Sim();
     const { leader, followers } = await sim.elect();
     for (const { node } of followers) sim.crash(node.id);
-    const handing = leader.node.transfer();
-    const refusal = expect(handing).rejects.toMatchObject({
+    const transferring = leader.node.transfer();
+    const rejection = expect(transferring).rejects.toMatchObject({
       code: 'NO_SUCCESSOR',
       message: expect.stringContaining('1000 ms'),
     });
-    expect(await sim.timed(handing.catch(() => undefined))).toBe(1000);
-    await refusal;
+    expect(await sim.timed(transferring.catch(() => undefined))).toBe(1000);
+    await rejection;
     expect(leader.node.isLeader()).toBe(false);
   });
 });
 
 describe('stepDown()', () => {
-  test('of a leader with an heir resolves when the heir leads', async () => {
+  test('stepDown() resolves once the designated successor leads', async () => {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     await sim.clock.advance(300);
@@ -125,7 +125,7 @@ describe('stepDown()', () => {
     expect(leader.node.leader).toBe(heir.node.id);
   });
 
-  test('of the only voter puts leadership down at once; later it leads again', async () => {
+  test('stepDown() on a single voter ends its leadership immediately, and it leads again later', async () => {
     const sim = new Sim(['a']);
     const { leader } = await sim.elect();
     expect(await sim.timed(leader.node.stepDown())).toBe(0);
@@ -133,14 +133,14 @@ describe('stepDown()', () => {
     expect(await sim.clock.advanceUntil(() => leader.node.isLeader(), 5000)).toBeGreaterThan(1000);
   });
 
-  test('does nothing on a follower', async () => {
+  test('stepDown() does nothing on a follower', async () => {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     expect(await sim.timed(heir.node.stepDown())).toBe(0);
     expect(leader.node.isLeader()).toBe(true);
   });
 
-  test('resolves though nobody takes over', async () => {
+  test('stepDown() resolves after electionTimeoutMaxMs if no voter takes over', async () => {
     const sim = new Sim();
     const { leader, followers } = await sim.elect();
     for (const { node } of followers) sim.crash(node.id);
@@ -149,7 +149,7 @@ describe('stepDown()', () => {
 });
 
 describe('untilLeader()', () => {
-  test('resolves at once where one is known, and when one is elected where none is', async () => {
+  test('untilLeader() waits until a leader is elected, and resolves immediately if one is known', async () => {
     const sim = new Sim();
     const early = await sim.start('a');
     const waiting = early.node.untilLeader();
@@ -164,7 +164,7 @@ describe('untilLeader()', () => {
 describe('AbortSignal', () => {
   const reason = new Error('no time');
 
-  test('aborted already: transfer, stepDown and untilLeader reject with its reason and do nothing', async () => {
+  test('with an already aborted signal, transfer(), stepDown() and untilLeader() reject with its reason and do nothing', async () => {
     const sim = new Sim();
     const { leader } = await sim.elect();
     await sim.clock.advance(300);
@@ -176,18 +176,18 @@ describe('AbortSignal', () => {
     expect(leader.node.isLeader()).toBe(true);
   });
 
-  test('aborted while it waits: the wait ends at once, the hand-over goes on', async () => {
+  test('an abort during transfer() rejects the call immediately, but the transfer continues', async () => {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     await sim.clock.advance(300);
     const abort = new AbortController();
-    const handing = leader.node.transfer({ signal: abort.signal });
+    const transferring = leader.node.transfer({ signal: abort.signal });
     abort.abort(reason);
-    await expect(handing).rejects.toBe(reason);
+    await expect(transferring).rejects.toBe(reason);
     await sim.clock.advanceUntil(() => heir.node.isLeader(), 100);
   });
 
-  test('aborted by work that is told to end: likewise', async () => {
+  test('if the stopping work aborts the signal of stepDown(), the call rejects, but the transfer continues', async () => {
     const sim = new Sim();
     const { leader, heir } = await sim.elect();
     await sim.clock.advance(300);
@@ -201,7 +201,7 @@ describe('AbortSignal', () => {
     await sim.clock.advanceUntil(() => heir.node.isLeader(), 100);
   });
 
-  test('aborted while untilLeader() waits: rejects, and nothing is left listening', async () => {
+  test('an abort rejects a pending untilLeader(), and the node still learns of a later leader', async () => {
     const sim = new Sim();
     const { node } = await sim.start('a');
     const abort = new AbortController();

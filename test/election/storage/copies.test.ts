@@ -2,15 +2,15 @@
 import { copyFile, cp, mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { FileLog } from '../../../src/election/storage/file-log.js';
-import { encodeLog } from '../../../src/election/storage/format.js';
-import type { DurableState } from '../../../src/election/storage/term-log.js';
-import { Node } from '../../../src/index.js';
-import type { FileIdentity, LogFileSystem } from '../../../src/storage/files/file-system.js';
-import { nodeFileSystem } from '../../../src/storage/files/node-file-system.js';
-import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
-import { scratchDirectory } from '../../storage/scratch.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { FileLog } from '../../../src/election/storage/file-log.ts';
+import { encodeLog } from '../../../src/election/storage/format.ts';
+import type { DurableState } from '../../../src/election/storage/term-log.ts';
+import { Node } from '../../../src/index.ts';
+import type { FileIdentity, LogFileSystem } from '../../../src/storage/files/file-system.ts';
+import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
 
 const real = nodeFileSystem(process.platform);
 const STATE = { term: 7, votedFor: 'b', nodeId: parseNodeId('a'), isNew: false, grantMs: 3_000 };
@@ -29,7 +29,7 @@ function reporting(changes: () => Partial<FileIdentity>): LogFileSystem {
   };
 }
 
-/** Opens the file, saves each of `states`, and closes it. Returns what it held at first. */
+/** Opens the file, saves each of `states`, and closes it. Returns the state that it held when it was opened. */
 async function use(path: string, states: readonly DurableState[] = [], fs = real): Promise<DurableState> {
   const log = new FileLog(path, { fs });
   try {
@@ -42,20 +42,23 @@ async function use(path: string, states: readonly DurableState[] = [], fs = real
 }
 
 async function paths(): Promise<readonly [string, string]> {
-  const directory = await scratchDirectory();
+  const directory = scratchDirectory();
   return [join(directory, 'original.vote'), join(directory, 'other.vote')];
 }
 
-describe('a copy', () => {
-  test.each([1, 2, 3])('made after %i saves keeps term, vote and grant, and counts as new', async (saves) => {
-    const [original, copy] = await paths();
-    await use(original, Array(saves).fill(STATE));
-    await copyFile(original, copy);
-    expect(await use(copy)).toEqual(AS_NEW);
-    expect(await use(original)).toEqual(STATE);
-  });
+describe('a copy of a vote file', () => {
+  test.each([1, 2, 3])(
+    'a copy made after %i saves keeps its term, vote and lease grant, and counts as new',
+    async (saves) => {
+      const [original, copy] = await paths();
+      await use(original, Array(saves).fill(STATE));
+      await copyFile(original, copy);
+      expect(await use(copy)).toEqual(AS_NEW);
+      expect(await use(original)).toEqual(STATE);
+    },
+  );
 
-  test('stays new across restarts, until its node saves otherwise', async () => {
+  test('a copy stays marked as new across restarts, until its node saves a state that is not new', async () => {
     const [original, copy] = await paths();
     await use(original, [STATE]);
     await copyFile(original, copy);
@@ -67,31 +70,31 @@ describe('a copy', () => {
   test.each([
     ['reuses the inode number', { ino: 1n }],
     ['has no birth times', { birthtimeNs: 0n }],
-  ])('is recognized on a file system that %s', async (_name, identity) => {
+  ])('a copy is detected on a file system that %s', async (_name, identity) => {
     const [original, copy] = await paths();
     const fs = reporting(() => identity);
     await use(original, [STATE], fs);
     // Birth times advance only with the kernel's tick.
-    const bornNs = async (path: string) => (await real.stat(path, { bigint: true })).birthtimeNs;
+    const birthTimeNs = async (path: string) => (await real.stat(path, { bigint: true })).birthtimeNs;
     await vi.waitUntil(async () => {
       await rm(copy, { force: true });
       await copyFile(original, copy);
-      return (await bornNs(copy)) !== (await bornNs(original));
+      return (await birthTimeNs(copy)) !== (await birthTimeNs(original));
     });
     expect(await use(copy, [], fs)).toEqual(AS_NEW);
     expect(await use(original, [], fs)).toEqual(STATE);
   });
 });
 
-describe('a file is no copy', () => {
-  test('if it was renamed', async () => {
+describe('a vote file that is not a copy', () => {
+  test('a renamed vote file does not count as a copy', async () => {
     const [original, renamed] = await paths();
     await use(original, [STATE]);
     await rename(original, renamed);
     expect(await use(renamed)).toEqual(STATE);
   });
 
-  test('if its device has another number after a mount', async () => {
+  test('a vote file does not count as a copy if its device number changes after a remount', async () => {
     const [path] = await paths();
     await use(path, [STATE]);
     expect(
@@ -103,7 +106,7 @@ describe('a file is no copy', () => {
     ).toEqual(STATE);
   });
 
-  test('if it has no recorded identity, which its first start adds', async () => {
+  test('a vote file without a recorded identity does not count as a copy, and gets one when it is first opened', async () => {
     const [path, copy] = await paths();
     await writeFile(path, encodeLog(STATE));
     expect(await use(path)).toEqual(STATE);
@@ -111,7 +114,7 @@ describe('a file is no copy', () => {
     expect([await use(path), await use(copy)]).toEqual([STATE, AS_NEW]);
   });
 
-  test('if its own node has replaced it', async () => {
+  test('a vote file that its own node has replaced does not count as a copy', async () => {
     const [path, moved] = await paths();
     const log = new FileLog(path);
     await log.open();
@@ -123,7 +126,7 @@ describe('a file is no copy', () => {
   });
 });
 
-test('on a file system whose inode numbers change, every start counts as new and loses nothing', async () => {
+test('if inode numbers are unstable, a vote file counts as new at every start, but keeps its state', async () => {
   const [path] = await paths();
   for (const term of [1, 2, 3]) {
     const found = await use(
@@ -167,7 +170,7 @@ describe('three containers start twice from an image that has their vote files',
   }
 
   async function tokenGain(fs: LogFileSystem): Promise<number> {
-    const root = await scratchDirectory();
+    const root = scratchDirectory();
     const [image, first, second] = ['image', 'first', 'second'].map((name) => join(root, name));
     await mkdir(image);
     await runIn(image, fs, 2);
@@ -176,11 +179,11 @@ describe('three containers start twice from an image that has their vote files',
     return (await runIn(second, fs, 1)) - highest;
   }
 
-  test('the token rises', async () => {
+  test('the fencing token rises when a cluster starts again from copies of older vote files', async () => {
     expect(await tokenGain(real)).toBeGreaterThan(0);
   }, 30_000);
 
-  test('mutant: if a copy cannot be told from the original, the token falls', async () => {
+  test('mutant: without copy detection, the fencing token falls when a cluster starts again from older copies', async () => {
     expect(await tokenGain(reporting(() => ({ ino: 1n, birthtimeNs: 0n })))).toBeLessThan(0);
   }, 30_000);
 });

@@ -1,4 +1,4 @@
-/** The log file (docs/internals/election.md, section 5): votes survive, and it has one owner (rules 1 and 4). */
+/** The vote file (docs/internals/election.md, section 5) keeps votes durable, and has one owner (rules 1 and 4). */
 import { createHash } from 'node:crypto';
 import {
   lstat,
@@ -15,12 +15,13 @@ import {
 } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { FileLog } from '../../../src/election/storage/file-log.js';
-import { decodeLog, encodeLog } from '../../../src/election/storage/format.js';
-import type { FileIdentity, LogFileHandle, LogFileSystem } from '../../../src/storage/files/file-system.js';
-import { nodeFileSystem } from '../../../src/storage/files/node-file-system.js';
-import { goLog, scratchDirectory } from '../../storage/scratch.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { FileLog } from '../../../src/election/storage/file-log.ts';
+import { decodeLog, encodeLog } from '../../../src/election/storage/format.ts';
+import type { FileIdentity, LogFileHandle, LogFileSystem } from '../../../src/storage/files/file-system.ts';
+import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
+import { goLog } from '../../storage/scratch.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
 
 const real = nodeFileSystem(process.platform);
 
@@ -29,7 +30,7 @@ const first = { term: 1, votedFor: 'a', nodeId: parseNodeId('a'), isNew: true };
 const second = { term: 2, votedFor: undefined, nodeId: parseNodeId('a'), isNew: false };
 
 async function newLogPath(): Promise<string> {
-  return join(await scratchDirectory(), 'graft.log');
+  return join(scratchDirectory(), 'graft.log');
 }
 
 async function stateIn(path: string) {
@@ -42,20 +43,20 @@ function logAt(path: string, fs?: LogFileSystem): FileLog {
   return log;
 }
 
-describe('a log file', () => {
-  test('that is absent is a new node, and is not made before the first save', async () => {
+describe('a vote file', () => {
+  test('a missing vote file opens as new, and opening does not create it', async () => {
     const path = await newLogPath();
     expect(await logAt(path).open()).toEqual(fresh);
     await expect(stat(path)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('that is empty is a new node', async () => {
+  test('an empty vote file opens as new', async () => {
     const path = await newLogPath();
     await writeFile(path, '');
     expect(await logAt(path).open()).toEqual(fresh);
   });
 
-  test('keeps every saved state through close and open, the last one being what counts', async () => {
+  test('a vote file keeps the last saved state across close and open', async () => {
     const path = await newLogPath();
     for (const [before, after] of [
       [fresh, first],
@@ -70,7 +71,7 @@ describe('a log file', () => {
     expect(await readdir(join(path, '..'))).toEqual(['graft.log']);
   });
 
-  test('may be closed and opened again by the same object', async () => {
+  test('a FileLog can be opened again after it was closed', async () => {
     const log = logAt(await newLogPath());
     await log.open();
     await log.save(first);
@@ -78,7 +79,7 @@ describe('a log file', () => {
     expect(await log.open()).toEqual(first);
   });
 
-  test('of Go graft is taken over in place, and stays readable to Go, which skips what it does not know', async () => {
+  test('a vote file of Go graft stays readable by Go after each save, because Go skips unknown fields', async () => {
     const path = await newLogPath();
     await writeFile(path, await goLog('fresh-vote'));
     const log = logAt(path);
@@ -98,17 +99,20 @@ describe('a log file', () => {
     ['max-term', 'LOG_TERM_TOO_LARGE'],
     ['truncated', 'LOG_CORRUPT'],
     ['flipped-byte', 'LOG_CORRUPT'],
-  ])('%s is refused by name with %s, left as it was, and not left locked', async (name, code) => {
-    const path = await newLogPath();
-    await writeFile(path, await goLog(name));
-    const before = await stat(path, { bigint: true });
-    await expect(logAt(path).open()).rejects.toMatchObject({ code, message: expect.stringContaining(path) });
-    expect(await readFile(path)).toEqual(await goLog(name));
-    expect(await stat(path, { bigint: true })).toMatchObject({ ino: before.ino, mtimeNs: before.mtimeNs });
-    expect(await readdir(join(path, '..'))).toEqual(['graft.log']);
-  });
+  ])(
+    'opening the Go vote file %s fails with %s and its path, changes nothing and leaves no lock',
+    async (name, code) => {
+      const path = await newLogPath();
+      await writeFile(path, await goLog(name));
+      const before = await stat(path, { bigint: true });
+      await expect(logAt(path).open()).rejects.toMatchObject({ code, message: expect.stringContaining(path) });
+      expect(await readFile(path)).toEqual(await goLog(name));
+      expect(await stat(path, { bigint: true })).toMatchObject({ ino: before.ino, mtimeNs: before.mtimeNs });
+      expect(await readdir(join(path, '..'))).toEqual(['graft.log']);
+    },
+  );
 
-  test('that is a directory is refused with the reason', async () => {
+  test('opening a path that is a directory fails with the cause', async () => {
     const path = await newLogPath();
     await mkdir(path);
     await expect(logAt(path).open()).rejects.toMatchObject({
@@ -118,8 +122,8 @@ describe('a log file', () => {
     });
   });
 
-  test('in a directory that is absent is refused with the reason, and the directory is not made', async () => {
-    const path = join(await scratchDirectory(), 'absent', 'graft.log');
+  test('opening a vote file in a missing directory fails with the cause, and does not create the directory', async () => {
+    const path = join(scratchDirectory(), 'absent', 'graft.log');
     await expect(logAt(path).open()).rejects.toMatchObject({
       code: 'LOG_READ_FAILED',
       message: expect.stringContaining(path),
@@ -128,8 +132,8 @@ describe('a log file', () => {
     await expect(stat(join(path, '..'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('works at the end of a path that is longer than any socket address', async () => {
-    const directory = join(await scratchDirectory(), 'd'.repeat(200));
+  test('a vote file can be saved and locked at a path that is too long for a socket address', async () => {
+    const directory = join(scratchDirectory(), 'd'.repeat(200));
     await mkdir(directory);
     const path = join(directory, 'graft.log');
     const log = logAt(path);
@@ -140,7 +144,7 @@ describe('a log file', () => {
     expect(await readdir(directory)).toEqual(['graft.log']);
   });
 
-  test.each([0o077, 0o000])('has mode 0660 under umask %o', async (umask) => {
+  test.each([0o077, 0o000])('a vote file gets mode 0660 under umask %o', async (umask) => {
     const path = await newLogPath();
     await writeFile(path, '', { mode: 0o600 });
     const log = logAt(path);
@@ -154,30 +158,33 @@ describe('a log file', () => {
   });
 });
 
-describe('a log path that is a symbolic link', () => {
-  test.each(['kept', 'dangling'])('stays a link when its file is %s, and is what locks the file', async (target) => {
-    const directory = await scratchDirectory();
-    await mkdir(join(directory, 'data'));
-    const file = join(directory, 'data', 'graft.log');
-    if (target === 'kept') await writeFile(file, encodeLog(first));
-    const link = join(directory, 'link');
-    const linkToLink = join(directory, 'link-to-link');
-    await symlink('data/graft.log', link);
-    await symlink(link, linkToLink);
+describe('a vote file path that is a symbolic link', () => {
+  test.each(['kept', 'dangling'])(
+    'a symbolic link (target: %s) stays a link, and its target is written and locked',
+    async (target) => {
+      const directory = scratchDirectory();
+      await mkdir(join(directory, 'data'));
+      const file = join(directory, 'data', 'graft.log');
+      if (target === 'kept') await writeFile(file, encodeLog(first));
+      const link = join(directory, 'link');
+      const linkToLink = join(directory, 'link-to-link');
+      await symlink('data/graft.log', link);
+      await symlink(link, linkToLink);
 
-    const log = logAt(linkToLink);
-    expect(await log.open()).toEqual(target === 'kept' ? first : fresh);
-    await log.save(second);
-    expect((await lstat(file)).isFile()).toBe(true);
-    expect(await stateIn(file)).toEqual(second);
-    await log.save(first);
-    expect(await stateIn(file)).toEqual(first);
-    expect(await readlink(link)).toBe('data/graft.log');
-    expect(await readlink(linkToLink)).toBe(link);
-    await expect(logAt(file).open()).rejects.toMatchObject({ code: 'LOG_LOCKED' });
-  });
+      const log = logAt(linkToLink);
+      expect(await log.open()).toEqual(target === 'kept' ? first : fresh);
+      await log.save(second);
+      expect((await lstat(file)).isFile()).toBe(true);
+      expect(await stateIn(file)).toEqual(second);
+      await log.save(first);
+      expect(await stateIn(file)).toEqual(first);
+      expect(await readlink(link)).toBe('data/graft.log');
+      expect(await readlink(linkToLink)).toBe(link);
+      await expect(logAt(file).open()).rejects.toMatchObject({ code: 'LOG_LOCKED' });
+    },
+  );
 
-  test('is refused when it leads in a circle', async () => {
+  test('opening a cycle of symbolic links fails with ELOOP', async () => {
     const path = await newLogPath();
     await symlink('graft.log', path);
     await expect(logAt(path).open()).rejects.toMatchObject({
@@ -188,12 +195,12 @@ describe('a log path that is a symbolic link', () => {
 });
 
 describe('a save', () => {
-  test('costs a new file the first time, and from then on one overwrite', async () => {
+  test('the first save creates a new file, and each later save is a single overwrite', async () => {
     const path = await newLogPath();
     const calls: string[] = [];
     const log = logAt(path, recording(calls, join(path, '..')));
     await log.open();
-    // Whoever reads a rename must not rely on it before it is durable: the last owner may have died before its sync.
+    // Opening syncs the directory, because the previous owner may have died between its rename and its sync.
     expect(calls.splice(0)).toEqual(['open . r', 'sync .', 'open graft.log r+', 'rm graft.log.tmp']);
 
     await log.save(first);
@@ -214,7 +221,7 @@ describe('a save', () => {
     expect(calls).toEqual(['close graft.log.tmp', 'close .']);
   });
 
-  test('after a start goes on where the last process ended, once what that one wrote is written again, and durable', async () => {
+  test('opening rewrites the last save durably, and the next save continues in place', async () => {
     const path = await newLogPath();
     const before = logAt(path);
     await before.open();
@@ -239,8 +246,8 @@ describe('a save', () => {
     expect(await stateIn(path)).toEqual(second);
   });
 
-  test('after a start that spoils what it writes to, at any of its writes, finds the state that was shown before', async () => {
-    for (const spoilt of [0, 1]) {
+  test('the last saved state survives if any write during open fails and corrupts its block', async () => {
+    for (const intactWrites of [0, 1]) {
       for (const saves of [[first], [first, second]]) {
         const path = await newLogPath();
         const before = logAt(path);
@@ -251,7 +258,7 @@ describe('a save', () => {
         const disk = withHandles(real, (handle) => ({
           async overwrite(bytes, position) {
             written += 1;
-            if (written <= spoilt) return await handle.overwrite(bytes, position);
+            if (written <= intactWrites) return await handle.overwrite(bytes, position);
             await handle.overwrite(new Uint8Array(bytes.length).fill(255), position);
             throw Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
           },
@@ -265,7 +272,7 @@ describe('a save', () => {
     }
   });
 
-  test('of what is no term is refused, and leaves the file as it was: the next one is written over it', async () => {
+  test('a save with an invalid term is rejected without a write, and the next save still overwrites in place', async () => {
     const path = await newLogPath();
     const calls: string[] = [];
     const log = logAt(path, recording(calls, join(path, '..')));
@@ -281,8 +288,8 @@ describe('a save', () => {
 
   test.each([
     ['before anything is written', false],
-    ['once all is in the cache, and may not be on the disk', true],
-  ])('that fails %s is told of, and the next one makes a new file', async (_when, isWritten) => {
+    ['after its data reached the page cache', true],
+  ])('a save that fails %s rejects, and the next save creates a new file', async (_when, isWritten) => {
     const path = await newLogPath();
     const calls: string[] = [];
     let fails = false;
@@ -304,7 +311,7 @@ describe('a save', () => {
     expect([first, second]).toContainEqual(await stateIn(path));
     fails = false;
     calls.length = 0;
-    // Not over what is there: of that nobody knows how much is right, and a sync that has failed may say yes next time.
+    // No overwrite in place: the content is unknown, and after a failed sync the next one may falsely report success.
     await log.save(second);
     expect(calls[0]).toBe('open graft.log.tmp w 660');
     expect(await stateIn(path)).toEqual(second);
@@ -312,7 +319,7 @@ describe('a save', () => {
     expect(await stateIn(path)).toEqual(first);
   });
 
-  test('whose file cannot be looked at has failed, and not before its write has ended', async () => {
+  test('a save fails if stat() of the file fails, but only after its write has finished', async () => {
     const path = await newLogPath();
     const calls: string[] = [];
     const disk = withHandles(real, (handle) => ({
@@ -341,15 +348,15 @@ describe('a save', () => {
   });
 
   test.each([
-    ['taken away', (path: string) => rm(path)],
-    ['moved away', (path: string) => rename(path, `${path}.old`)],
-    ['emptied', (path: string) => truncate(path)],
+    ['deleted', (path: string) => rm(path)],
+    ['renamed', (path: string) => rename(path, `${path}.old`)],
+    ['truncated', (path: string) => truncate(path)],
     ['replaced', (path: string) => replaceBy(path, encodeLog(first))],
-  ])('makes a new file when somebody has %s the one that it would be written over', async (_what, act) => {
+  ])('a save creates a new file if the open vote file was %s', async (_what, act) => {
     const path = await newLogPath();
     const log = logAt(path);
     await log.open();
-    // Once before a save that is written at the beginning of the file, and once before one behind it.
+    // Once before a save that writes at the start of the file, and once before a save that writes at an offset.
     for (const saves of [1, 2]) {
       for (let save = 1; save <= saves; save++) await log.save(first);
       await act(path);
@@ -360,7 +367,7 @@ describe('a save', () => {
     }
   });
 
-  test('says to mount the folder if the file alone is mounted, and so cannot be replaced', async () => {
+  test('a save that cannot replace a bind-mounted file advises mounting its folder', async () => {
     const busy = Object.assign(new Error('EBUSY: resource busy or locked'), { code: 'EBUSY', syscall: 'rename' });
     const log = logAt(await newLogPath(), { ...real, rename: () => Promise.reject(busy) });
     await log.open();
@@ -370,7 +377,7 @@ describe('a save', () => {
     });
   });
 
-  test('would be lost in a file that somebody has taken away, were the name not looked at', async () => {
+  test('mutant: without the check of the file identity, a save to a deleted vote file is lost', async () => {
     const path = await newLogPath();
     const identity: FileIdentity = { dev: 1n, ino: 1n, size: 1n };
     const disk = withHandles(real, () => ({ stat: async () => identity }));
@@ -384,7 +391,7 @@ describe('a save', () => {
     expect(await logAt(path).open()).toEqual(fresh);
   });
 
-  test('that is too long for a part of the file makes a new one every time', async () => {
+  test('a state that is too long for a block is saved to a new file every time', async () => {
     const path = await newLogPath();
     const calls: string[] = [];
     const log = logAt(path, recording(calls, join(path, '..')));
@@ -400,7 +407,7 @@ describe('a save', () => {
     expect(calls.filter((call) => call.startsWith('close'))).toHaveLength(5);
   });
 
-  test('writes over what a crash left of another, and open removes it', async () => {
+  test('a temporary file left by a crash is removed by open() and overwritten by a save', async () => {
     const path = await newLogPath();
     await writeFile(`${path}.tmp`, 'x'.repeat(10_000));
     const log = logAt(path);
@@ -411,7 +418,7 @@ describe('a save', () => {
     expect(await stateIn(path)).toEqual(first);
   });
 
-  test('to a log that is not open, or is closed, is refused', async () => {
+  test('a save is rejected before open() and after close()', async () => {
     const path = await newLogPath();
     const log = logAt(path);
     await expect(log.save(first)).rejects.toMatchObject({ code: 'LOG_WRITE_FAILED' });
@@ -421,7 +428,7 @@ describe('a save', () => {
     expect(await readdir(join(path, '..'))).toEqual([]);
   });
 
-  test('under way is waited for by close, so that it cannot land in a file that another process owns', async () => {
+  test('close() waits for a save in flight, so that it cannot land in a file that another process owns', async () => {
     const path = await newLogPath();
     const calls: string[] = [];
     const log = logAt(path, recording(calls, join(path, '..')));
@@ -434,7 +441,7 @@ describe('a save', () => {
   });
 });
 
-test('close before open, and twice, does nothing', async () => {
+test('close() does nothing before open(), or when it is called again', async () => {
   const path = await newLogPath();
   const log = logAt(path);
   await log.close();
@@ -444,18 +451,18 @@ test('close before open, and twice, does nothing', async () => {
   expect(await readdir(join(path, '..'))).toEqual([]);
 });
 
-/** `fs`, in whose open files some calls are others. */
-function withHandles(fs: LogFileSystem, others: (handle: LogFileHandle) => Partial<LogFileHandle>): LogFileSystem {
+/** Wraps `fs`, and overrides some methods of the file handles that it opens. */
+function withHandles(fs: LogFileSystem, overrides: (handle: LogFileHandle) => Partial<LogFileHandle>): LogFileSystem {
   return {
     ...fs,
     async open(...args) {
       const handle = await fs.open(...args);
-      return { ...handle, ...others(handle) };
+      return { ...handle, ...overrides(handle) };
     },
   };
 }
 
-/** The real file system, with a note of every call, paths relative to `directory`. */
+/** The real file system, which records its calls in `calls` with paths relative to `directory`. */
 function recording(calls: string[], directory: string): LogFileSystem {
   const named = (path: string) => (path === directory ? '.' : path.slice(directory.length + 1));
   const recorded = (name: string, handle: LogFileHandle): LogFileHandle => ({

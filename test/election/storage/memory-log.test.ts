@@ -1,11 +1,11 @@
 /** Term and vote in memory: rules 1 and 7. */
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { MemoryLog } from '../../../src/election/storage/term-log.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { MemoryLog } from '../../../src/election/storage/term-log.ts';
 
 const saved = { term: 3, votedFor: 'b', nodeId: parseNodeId('a'), isNew: false };
 
-test('a memory log begins new, so that its node waits longer before it votes', async () => {
+test('a memory log starts out marked as new, so that its node waits longer before it votes', async () => {
   expect(await new MemoryLog().open()).toEqual({ term: 0, votedFor: undefined, nodeId: undefined, isNew: true });
 });
 
@@ -18,7 +18,7 @@ test('a memory log keeps what was saved when it is closed and opened again', asy
   expect(await log.open()).toEqual(saved);
 });
 
-test('an open memory log has one owner', async () => {
+test('a memory log that is already open rejects a second open() with LOG_LOCKED', async () => {
   const log = new MemoryLog();
   await log.open();
   await expect(log.open()).rejects.toMatchObject({
@@ -27,7 +27,7 @@ test('an open memory log has one owner', async () => {
   });
 });
 
-test('a memory log that is not open saves nothing', async () => {
+test('a memory log that is not open rejects a save and stores nothing', async () => {
   const log = new MemoryLog();
   await expect(log.save(saved)).rejects.toMatchObject({ code: 'LOG_WRITE_FAILED' });
   expect(await log.open()).toMatchObject({ term: 0 });

@@ -1,13 +1,13 @@
 /**
- * Rule 1 when the power fails, which no SIGKILL shows: the kernel's memory goes too. A model of a disk keeps what was
- * synced, and of the rest any part, in any order, as POSIX allows.
+ * Rule 1 under a power cut. SIGKILL cannot test this, because the page cache survives it. The disk model keeps what
+ * was synced, and any part of the rest in any order, as POSIX allows.
  */
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { TermFile } from '../../../src/election/storage/file-log.js';
-import { decodeLog, encodeEnvelope, encodeLog, LOG_BLOCK_BYTES } from '../../../src/election/storage/format.js';
-import { replaceFile } from '../../../src/storage/files/durable-writes.js';
-import type { FileIdentity, LogFileHandle, LogFileSystem } from '../../../src/storage/files/file-system.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { TermFile } from '../../../src/election/storage/file-log.ts';
+import { decodeLog, encodeEnvelope, encodeLog, LOG_BLOCK_BYTES } from '../../../src/election/storage/format.ts';
+import { replaceFile } from '../../../src/storage/files/durable-writes.ts';
+import type { FileIdentity, LogFileHandle, LogFileSystem } from '../../../src/storage/files/file-system.ts';
 
 const old = { term: 1, votedFor: 'a', nodeId: parseNodeId('a'), isNew: false };
 const next = { term: 2, votedFor: 'b', nodeId: parseNodeId('a'), isNew: false };
@@ -16,11 +16,11 @@ const forgotten = { term: 0, votedFor: undefined, nodeId: undefined, isNew: true
 const IDENTITY: FileIdentity = { dev: 1n, ino: 1n, size: 1n };
 
 interface Inode {
-  /** Every content that the disk may hold for it; the last is what a process reads. */
+  /** Every content that the disk may hold for this inode. A process reads the last one. */
   contents: Uint8Array[];
 }
 
-/** A file of the model: an overwrite is a write, of which the disk may hold any part, and its sync. */
+/** A file in the model. An overwrite is a write, any part of which may reach the disk, followed by a sync. */
 interface ModelFile extends LogFileHandle {
   write(bytes: Uint8Array, position: number): Promise<void>;
 }
@@ -41,7 +41,7 @@ class Disk implements LogFileSystem {
     this.#possible.set(name, new Set([inode]));
   }
 
-  /** What may be read under `name` when the power is back. */
+  /** Every content that `name` may have after the power returns. */
   afterwards(name: string): readonly Uint8Array[] {
     return [...(this.#possible.get(name) ?? [])].flatMap((inode) => inode?.contents ?? [new Uint8Array()]);
   }
@@ -107,7 +107,7 @@ class Disk implements LogFileSystem {
         inode.contents = [...before];
         await write(bytes, position);
         await this.#do(() => {
-          // What was written, and no more, whatever else the disk may hold of the file.
+          // Only the written range becomes durable. The rest of the file keeps all its possible contents.
           inode.contents = before.map((content) => patched(content, bytes, position));
         });
       },
@@ -115,15 +115,15 @@ class Disk implements LogFileSystem {
   }
 
   #handle(sync: () => void): ModelFile {
-    const no = async (): Promise<never> => {
+    const unexpectedCall = async (): Promise<never> => {
       throw new Error('no call of a save');
     };
     return {
       chmod: () => this.#do(() => undefined),
-      readFile: no,
-      writeFile: no,
-      write: no,
-      overwrite: no,
+      readFile: unexpectedCall,
+      writeFile: unexpectedCall,
+      write: unexpectedCall,
+      overwrite: unexpectedCall,
       sync: () => this.#do(sync),
       stat: async () => IDENTITY,
       close: async () => undefined,
@@ -156,8 +156,9 @@ function saveWith(fs: LogFileSystem, directory: LogFileHandle): Promise<unknown>
 }
 
 /**
- * What may be read after a cut before each call in turn; the last entry is after a save that resolved.
- * @param bytes of the log before.
+ * Cuts the power before each call in turn, and returns the states that may be read afterwards. The last entry is for a
+ * save that resolved.
+ * @param bytes the content of the vote file before the save.
  */
 async function readAfterEveryCut(save: Save, bytes = encodeLog(old)): Promise<readonly unknown[][]> {
   const outcomes: unknown[][] = [];
@@ -187,12 +188,12 @@ function withoutSync(handle: LogFileHandle): LogFileHandle {
   return { ...handle, sync: async () => undefined };
 }
 
-describe('a power cut before any call of a save that makes a new file', () => {
-  test('leaves the old state or the new, and after the save the new', async () => {
+describe('a power cut at any step of a save that creates a new file', () => {
+  test('a power cut while the file is replaced leaves the old or the new state, and afterwards only the new one', async () => {
     expect(await readAfterEveryCut(durably)).toEqual([...Array<unknown>(6).fill([old]), [old, next], [next]]);
   });
 
-  test('would leave a new node or a corrupt log, were the file not synced before the rename', async () => {
+  test('mutant: without a sync before the rename, a power cut can leave an empty or corrupt vote file', async () => {
     const outcomes = await readAfterEveryCut((disk) => {
       const fs: LogFileSystem = {
         open: async (path, flags) => withoutSync(await disk.open(path, flags)),
@@ -205,12 +206,12 @@ describe('a power cut before any call of a save that makes a new file', () => {
     expect(outcomes.at(-1)).toEqual([forgotten, 'corrupt', next]);
   });
 
-  test('would bring a replaced vote back after the save, were the directory not synced', async () => {
+  test('mutant: without a sync of the directory, a power cut after the save can restore the old vote', async () => {
     const outcomes = await readAfterEveryCut((disk) => saveWith(disk, withoutSync(disk.directory())));
     expect(outcomes.at(-1)).toEqual([old, next]);
   });
 
-  test('would leave a new node, were graft’s file written in place', async () => {
+  test('mutant: without a temporary file, as in Go graft, a power cut can leave an empty or corrupt vote file', async () => {
     const outcomes = await readAfterEveryCut(async (disk) => {
       const handle = await disk.open('/log', 'w');
       await handle.writeFile(encodeLog(next));
@@ -221,19 +222,19 @@ describe('a power cut before any call of a save that makes a new file', () => {
   });
 });
 
-describe('a power cut before any call of a save over the file', () => {
-  /** Sync of the directory and of what is read; what the last process left unfinished is removed; what was read is written, in two parts. */
-  const OPENING = 7;
+describe('a power cut at any step of an in-place save', () => {
+  /** The calls of `open`: two syncs (directory and file), one removal of leftovers, and a rewrite in two parts. */
+  const OPEN_CALLS = 7;
 
   async function saveOver(fs: LogFileSystem): Promise<void> {
     const { termFile } = await TermFile.open(fs, '/log');
     await termFile.save(next);
   }
 
-  test('leaves the old state or the new, whatever part of it was written, and after the save the new', async () => {
+  test('a power cut during an in-place save leaves the old or the new state, and afterwards only the new one', async () => {
     const outcomes = await readAfterEveryCut(saveOver);
     const [written, resolved] = outcomes.slice(-2);
-    expect(outcomes).toHaveLength(OPENING + 3);
+    expect(outcomes).toHaveLength(OPEN_CALLS + 3);
     for (const state of outcomes.slice(0, -2).flat()) expect(state).toEqual(old);
     expect(written).toHaveLength(6);
     expect(new Set(written?.map((state) => JSON.stringify(state)))).toEqual(
@@ -242,7 +243,7 @@ describe('a power cut before any call of a save over the file', () => {
     expect(resolved).toEqual([next]);
   });
 
-  test('would leave the old state after the save, were the bytes not synced', async () => {
+  test('mutant: without a sync of the overwrite, a power cut after the save can restore the old state', async () => {
     const outcomes = await readAfterEveryCut((disk) => {
       const fs: LogFileSystem = {
         open: async (path, flags) => {
@@ -258,7 +259,7 @@ describe('a power cut before any call of a save over the file', () => {
     expect(outcomes.at(-1)).toContainEqual(old);
   });
 
-  test('would leave a corrupt log, were there no second copy', async () => {
+  test('mutant: without a second copy, a power cut during an in-place save can corrupt the vote file', async () => {
     const outcomes = await readAfterEveryCut(
       async (disk) => {
         const handle = await disk.open('/log', 'r+');
@@ -270,7 +271,7 @@ describe('a power cut before any call of a save over the file', () => {
     expect(outcomes.flat()).toContain('corrupt');
   });
 
-  test('that its process had not synced before it died does not take back what the next process read', async () => {
+  test('opening a vote file makes an unsynced save of the previous process durable', async () => {
     const disk = new Disk(Number.POSITIVE_INFINITY, '/log', encodeLog(old));
     const { termFile } = await TermFile.open({ ...portsOf(disk), open: unsynced(disk) }, '/log');
     await termFile.save(next);
@@ -279,7 +280,7 @@ describe('a power cut before any call of a save over the file', () => {
     expect(disk.afterwards('/log').map(read)).toEqual([next]);
   });
 
-  test('would take it back, were what is read not synced', async () => {
+  test('mutant: without a sync on open, a power cut can roll back the state that was read', async () => {
     const disk = new Disk(Number.POSITIVE_INFINITY, '/log', encodeLog(old));
     const { termFile } = await TermFile.open({ ...portsOf(disk), open: unsynced(disk) }, '/log');
     await termFile.save(next);
@@ -298,7 +299,7 @@ function portsOf(disk: Disk): LogFileSystem {
   };
 }
 
-/** Files whose syncs do nothing: the process dies before. */
+/** Opens files whose syncs do nothing, as if the process died before each sync. */
 function unsynced(disk: Disk): LogFileSystem['open'] {
   return async (path, flags) => {
     const file = await disk.open(path, flags);

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
-import type { Message, MessageKind } from '../../../src/base/messages.js';
-import type { NodeId } from '../../../src/base/names.js';
+import type { Message, MessageKind } from '../../../src/base/messages.ts';
+import type { NodeId } from '../../../src/base/names.ts';
 
 export const MESSAGE_KINDS = [
   'voteRequest',
@@ -25,12 +25,12 @@ const position = fc.option(
   { nil: undefined },
 );
 
-/** Plain objects only: those that fast-check makes without a prototype are not strictly equal to what a decoder makes. */
+/** Generates plain objects only, because objects without a prototype are not strictly equal to decoded messages. */
 function record<Fields>(model: { readonly [Key in keyof Fields]: fc.Arbitrary<Fields[Key]> }): fc.Arbitrary<Fields> {
   return fc.record(model, { noNullPrototype: true }) as fc.Arbitrary<Fields>;
 }
 
-/** A property each: fast-check then shrinks every field of a counterexample on its own. */
+/** Each field has its own arbitrary, so that fast-check shrinks the fields of a counterexample independently. */
 export const arbitraryMessages = {
   voteRequest: record({
     kind: fc.constant('voteRequest' as const),
@@ -64,7 +64,7 @@ export const arbitraryMessages = {
       retryAfterMs: fc.nat({ max: 2 ** 32 - 1 }),
       leastTerm: integer,
     }),
-    // A new node's refusal, and plain graft's anonymous answer (rule 15).
+    // A rejection from a new node, and an anonymous response from Go graft (rule 15).
     record({
       kind: fc.constant('voteResponse' as const),
       preVote: fc.constant(false),

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 export interface GoFrame {
   readonly type: 'VoteRequest' | 'VoteResponse' | 'Heartbeat';
   readonly fields: {
-    /** Decimal: terms are 64 bits wide there. */
+    /** A decimal string, because terms in Go graft have 64 bits. */
     readonly Term: string;
     readonly Candidate?: string;
     /** Hexadecimal. */

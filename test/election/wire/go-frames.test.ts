@@ -1,14 +1,14 @@
-// Messages of Go graft are read, and Go graft would read ours as its own (docs/internals/formats.md; rule 15, interop mode).
+// We decode the messages of Go graft, and encode them identically (docs/internals/formats.md; rule 15, interop mode).
 import { describe, expect, test } from 'vitest';
-import type { Message, MessageKind } from '../../../src/base/messages.js';
-import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../../src/election/wire/codec.js';
-import { fromHex, type GoFrame, readGoFrames, toHex } from './fixtures.js';
+import type { Message, MessageKind } from '../../../src/base/messages.ts';
+import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../../src/election/wire/codec.ts';
+import { fromHex, type GoFrame, readGoFrames, toHex } from './fixtures.ts';
 
 const KIND_OF_TYPE = { VoteRequest: 'voteRequest', VoteResponse: 'voteResponse', Heartbeat: 'heartbeat' } as const;
 
 const frames = readGoFrames();
-const electable = frames.filter(({ fields }) => isSafeTerm(fields.Term));
-const refused = frames.filter(({ fields }) => !isSafeTerm(fields.Term));
+const accepted = frames.filter(({ fields }) => isSafeTerm(fields.Term));
+const rejected = frames.filter(({ fields }) => !isSafeTerm(fields.Term));
 
 function isSafeTerm(term: string): boolean {
   return BigInt(term) >= 1n && BigInt(term) <= BigInt(Number.MAX_SAFE_INTEGER);
@@ -19,11 +19,11 @@ function expectedMessage({ type, fields }: GoFrame): Partial<Message> {
   switch (type) {
     case 'VoteRequest': {
       const position = fields.CurrentState ? fromHex(fields.CurrentState) : undefined;
-      const ours = { transferTerm: 0, standBy: false, incarnation: 0, round: 0 };
-      return { kind: 'voteRequest', term, candidate: fields.Candidate, position, ...ours } as Message;
+      const extraFields = { transferTerm: 0, standBy: false, incarnation: 0, round: 0 };
+      return { kind: 'voteRequest', term, candidate: fields.Candidate, position, ...extraFields } as Message;
     }
     case 'VoteResponse': {
-      const ours = {
+      const extraFields = {
         preVote: false,
         voter: undefined,
         incarnation: 0,
@@ -31,25 +31,25 @@ function expectedMessage({ type, fields }: GoFrame): Partial<Message> {
         retryAfterMs: 0,
         leastTerm: 0,
       };
-      return { kind: 'voteResponse', term, granted: fields.Granted, standsBy: false, ...ours } as Message;
+      return { kind: 'voteResponse', term, granted: fields.Granted, standsBy: false, ...extraFields } as Message;
     }
     case 'Heartbeat': {
-      const ours = { round: 0, heir: undefined, incarnation: 0 };
-      return { kind: 'heartbeat', term, leader: fields.Leader, ...ours } as Message;
+      const extraFields = { round: 0, heir: undefined, incarnation: 0 };
+      return { kind: 'heartbeat', term, leader: fields.Leader, ...extraFields } as Message;
     }
   }
 }
 
-test('the fixture holds all three messages of Go graft, with terms that we take and terms that we refuse', () => {
-  expect(new Set(electable.map(({ type }) => type))).toEqual(new Set(Object.keys(KIND_OF_TYPE)));
-  expect(new Set(refused.map(({ fields }) => fields.Term))).toEqual(
+test('the fixture has all three message types of Go graft, with both valid and invalid terms', () => {
+  expect(new Set(accepted.map(({ type }) => type))).toEqual(new Set(Object.keys(KIND_OF_TYPE)));
+  expect(new Set(rejected.map(({ fields }) => fields.Term))).toEqual(
     new Set(['0', '9007199254740993', '9223372036854775808', '18446744073709551615']),
   );
-  expect(electable.length + refused.length).toBe(37);
+  expect(accepted.length + rejected.length).toBe(37);
 });
 
-describe('a message of Go graft decodes to its fields, ours absent, and encodes to the very same bytes', () => {
-  test.each(electable.map((frame, index) => ({ ...frame, index })))(
+describe('a message of Go graft decodes with our extra fields unset, and re-encodes to the same bytes', () => {
+  test.each(accepted.map((frame, index) => ({ ...frame, index })))(
     '$index: $type, term $fields.Term: $note',
     (frame) => {
       const message = decodeMessage(KIND_OF_TYPE[frame.type], fromHex(frame.hex));
@@ -60,8 +60,8 @@ describe('a message of Go graft decodes to its fields, ours absent, and encodes 
   );
 });
 
-describe('a term of Go graft that is no safe integer from 1 is refused with its exact value, never wrapped', () => {
-  test.each(refused.map((frame, index) => ({ ...frame, index })))(
+describe('a term from Go graft that is not a positive safe integer is rejected with its exact value, never wrapped', () => {
+  test.each(rejected.map((frame, index) => ({ ...frame, index })))(
     '$index: $type, term $fields.Term: $note',
     (frame) => {
       const kind: MessageKind = KIND_OF_TYPE[frame.type];

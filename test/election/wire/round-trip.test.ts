@@ -1,13 +1,13 @@
-// Every message survives the wire, and plain graft peers read their part of it (docs/internals/formats.md).
+// Every message round-trips, and Go graft peers can read the fields that they know (docs/internals/formats.md).
 import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
-import type { Message } from '../../../src/base/messages.js';
-import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../../src/election/wire/codec.js';
-import { arbitraryMessages, MESSAGE_KINDS } from './arbitrary-messages.js';
+import type { Message } from '../../../src/base/messages.ts';
+import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../../src/election/wire/codec.ts';
+import { arbitraryMessages, MESSAGE_KINDS } from './arbitrary-messages.ts';
 
-describe('any message comes back as it was', () => {
-  test.each(MESSAGE_KINDS)('%s, on a channel of its kind', async (kind) => {
+describe('any message round-trips', () => {
+  test.each(MESSAGE_KINDS)('any %s round-trips on the channel for its kind', async (kind) => {
     await fc.assert(
       fc.property<[Message]>(arbitraryMessages[kind], (message) => {
         expect(decodeMessage(kind, encodeMessage(message))).toStrictEqual(message);
@@ -15,7 +15,7 @@ describe('any message comes back as it was', () => {
     );
   });
 
-  test.each(MESSAGE_KINDS)('%s, in a frame', async (kind) => {
+  test.each(MESSAGE_KINDS)('any %s round-trips in a frame', async (kind) => {
     await fc.assert(
       fc.property<[Message]>(arbitraryMessages[kind], (message) => {
         expect(decodeFrame(encodeFrame(message))).toStrictEqual(message);
@@ -24,12 +24,12 @@ describe('any message comes back as it was', () => {
   });
 });
 
-test('a decoded position keeps its bytes when the transport uses the memory of the payload again', async () => {
+test('a decoded position keeps its bytes when the transport reuses the payload buffer', async () => {
   const position = new Uint8Array([1, 2, 3]);
   await fc.assert(
     fc.property(arbitraryMessages.voteRequest, fc.boolean(), (request, asBuffer) => {
       const payload = encodeMessage({ ...request, position });
-      // A Node Buffer takes another path through protobufjs than a plain array of bytes does.
+      // protobufjs takes a different code path for a Buffer than for a plain Uint8Array.
       const memory = asBuffer ? Buffer.from(payload) : new Uint8Array(payload);
       const decoded = decodeMessage('voteRequest', memory);
       memory.fill(0xff);
@@ -38,7 +38,7 @@ test('a decoded position keeps its bytes when the transport uses the memory of t
   );
 });
 
-test('an empty position is no position', async () => {
+test('an empty position decodes as undefined', async () => {
   await fc.assert(
     fc.property(arbitraryMessages.preVoteRequest, (request) => {
       const decoded = decodeMessage('preVoteRequest', encodeMessage({ ...request, position: new Uint8Array(0) }));
@@ -47,7 +47,7 @@ test('an empty position is no position', async () => {
   );
 });
 
-describe('a decoder that knows only the three messages of plain graft reads its fields and skips ours', () => {
+describe('a decoder that knows only the three messages of Go graft reads its fields and skips ours', () => {
   const plain = protobuf.parse(
     `syntax = "proto3";
      message VoteRequest { uint64 Term = 1; string Candidate = 2; bytes CurrentState = 3; }
@@ -61,7 +61,7 @@ describe('a decoder that knows only the three messages of plain graft reads its 
     return schema.toObject(schema.decode(payload), { longs: Number, defaults: true });
   }
 
-  test('VoteRequest', async () => {
+  test('the schema of Go graft decodes the term, candidate and position of a VoteRequest', async () => {
     await fc.assert(
       fc.property(fc.oneof(arbitraryMessages.voteRequest, arbitraryMessages.preVoteRequest), (message) => {
         const fields = readPlain('VoteRequest', encodeMessage(message));
@@ -74,7 +74,7 @@ describe('a decoder that knows only the three messages of plain graft reads its 
     );
   });
 
-  test('VoteResponse', async () => {
+  test('the schema of Go graft decodes the term and result of a VoteResponse', async () => {
     await fc.assert(
       fc.property(arbitraryMessages.voteResponse, (message) => {
         const fields = readPlain('VoteResponse', encodeMessage(message));
@@ -83,7 +83,7 @@ describe('a decoder that knows only the three messages of plain graft reads its 
     );
   });
 
-  test('Heartbeat', async () => {
+  test('the schema of Go graft decodes the term and leader of a Heartbeat', async () => {
     await fc.assert(
       fc.property(arbitraryMessages.heartbeat, (message) => {
         const fields = readPlain('Heartbeat', encodeMessage(message));

@@ -1,8 +1,8 @@
-// Rule 22, lost disk: the leader can only check the directory of a heartbeat response if the encoding carries it.
+// Rule 22, lost disk: the leader can only check the storage id of a heartbeat response if the encoding carries it.
 import { expect, test } from 'vitest';
-import { decodeFrame, encodeFrame } from '../../../src/election/wire/codec.js';
-import { decodeJson, encodeJson } from '../../../src/transport/http/json-body.js';
-import { heartbeatResponse } from '../core/electors.js';
+import { decodeFrame, encodeFrame } from '../../../src/election/wire/codec.ts';
+import { decodeJson, encodeJson } from '../../../src/transport/http/json-body.ts';
+import { heartbeatResponse } from '../core/electors.ts';
 
 test.each([
   ['protobuf', (message) => decodeFrame(encodeFrame(message))],

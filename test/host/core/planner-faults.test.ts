@@ -1,7 +1,7 @@
 // The planner with a second fault present (docs/internals/groups.md, rules G21 and G25).
 import { expect, test } from 'vitest';
-import { CatalogueState } from '../../../src/host/core/catalogue-state.js';
-import { HostCore } from '../../../src/host/core/host-core.js';
+import { CatalogueState } from '../../../src/host/core/catalogue-state.ts';
+import { HostCore } from '../../../src/host/core/host-core.ts';
 
 /** A group of three copies with this target, whose voters are `members`. */
 function group(target: string, members = target) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RemovalRules } from '../../../src/host/core/removal-rules.js';
+import { RemovalRules } from '../../../src/host/core/removal-rules.ts';
 
 test.each([
   ['the one that retired last', {}, 'c'],

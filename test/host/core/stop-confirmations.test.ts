@@ -1,6 +1,6 @@
 // Rule G32 of docs/internals/groups.md.
 import { expect, test } from 'vitest';
-import { hasEnded, leavesNoQuorum } from '../../../src/host/core/stop-confirmations.js';
+import { hasEnded, leavesNoQuorum } from '../../../src/host/core/stop-confirmations.ts';
 
 const subsetsOf = (ids) => ids.reduce((all, id) => all.flatMap((set) => [set, [...set, id]]), [[]]);
 

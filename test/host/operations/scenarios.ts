@@ -1,7 +1,7 @@
 // Steps and checks that the tests of restore, refill, move and host removal share. They use only the public API.
 import { buffer } from 'node:stream/consumers';
 import { expect } from 'vitest';
-import { ReplicatedMap } from '../../../src/replica/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.ts';
 
 export const FIVE_HOSTS = ['a', 'b', 'c', 'd', 'e'];
 

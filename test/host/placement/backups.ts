@@ -1,8 +1,8 @@
 // What the tests of backups and restores of groups with `copies` share.
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { ZonedHosts } from './clusters.js';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { ZonedHosts } from './clusters.ts';
 
 /** Like `Hosts.settle`, but the simulated time stands still while a real file is in use, so a slow disk causes no timeout. */
 export async function withFiles(hosts, promise, onStep = () => undefined) {
@@ -19,7 +19,7 @@ export async function withFiles(hosts, promise, onStep = () => undefined) {
 }
 
 export async function backUp(hosts, id, options = {}) {
-  const directory = await scratchDirectory();
+  const directory = scratchDirectory();
   return { directory, ...(await withFiles(hosts, hosts.host(id).backup(directory, options))) };
 }
 

@@ -1,7 +1,7 @@
 // Clusters whose groups are placed with `copies`, and what their tests observe.
 import { expect } from 'vitest';
-import { Hosts } from '../hosts.js';
-import { eventually, votingHosts } from '../operations/scenarios.js';
+import { Hosts } from '../hosts.ts';
+import { eventually, votingHosts } from '../operations/scenarios.ts';
 
 export const REPAIR_AFTER_MS = 10_000;
 

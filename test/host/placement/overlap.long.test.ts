@@ -9,8 +9,8 @@ import {
   track,
   untilHealthy,
   votingHosts,
-} from '../operations/scenarios.js';
-import { ZonedHosts } from './clusters.js';
+} from '../operations/scenarios.ts';
+import { ZonedHosts } from './clusters.ts';
 
 const STAYING = ['a', 'b', 'c', 'e'];
 const VICTIMS = [['c'], [...STAYING, 'd'], ['e'], ['b'], ['d'], ['a']];

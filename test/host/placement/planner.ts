@@ -1,8 +1,8 @@
 // The real catalogue and planner, with groups that reach their targets when a test says so. That is fast enough for thousands.
 import { expect } from 'vitest';
-import { CatalogueState } from '../../../src/host/core/catalogue-state.js';
-import { HostCore } from '../../../src/host/core/host-core.js';
-import { choiceOf } from '../../../src/host/core/target.js';
+import { CatalogueState } from '../../../src/host/core/catalogue-state.ts';
+import { HostCore } from '../../../src/host/core/host-core.ts';
+import { choiceOf } from '../../../src/host/core/target.ts';
 
 export const REPAIR_AFTER_MS = 300_000;
 

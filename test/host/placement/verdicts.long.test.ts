@@ -1,13 +1,13 @@
 // What `graft status`, `graft groups` and `onProgress` show of simulated hosts that rebalance or restore.
 import { afterEach, expect, test, vi } from 'vitest';
-import { summariseGroups } from '../../../src/cli/text/groups-text.js';
-import { groupListLines } from '../../../src/cli/text/placement-text.js';
-import { Round } from '../../../src/client/cluster-status.js';
-import { clusterVerdict } from '../../../src/client/cluster-verdict.js';
-import { RemoteGroups } from '../../../src/client/remote-groups.js';
-import { MockRpcDriver } from '../../../src/testing/index.js';
-import { backUp, backupOfGroups, restoreAll } from './backups.js';
-import { ZonedHosts } from './clusters.js';
+import { summariseGroups } from '../../../src/cli/text/groups-text.ts';
+import { groupListLines } from '../../../src/cli/text/placement-text.ts';
+import { Round } from '../../../src/client/cluster-status.ts';
+import { clusterVerdict } from '../../../src/client/cluster-verdict.ts';
+import { RemoteGroups } from '../../../src/client/remote-groups.ts';
+import { MockRpcDriver } from '../../../src/testing/index.ts';
+import { backUp, backupOfGroups, restoreAll } from './backups.ts';
+import { ZonedHosts } from './clusters.ts';
 
 afterEach(() => vi.restoreAllMocks());
 

@@ -2,17 +2,17 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { DirectoryHostStorage, readHostOwner } from '../../../src/host/storage/directory-host-storage.js';
-import { SharedIndex } from '../../../src/host/storage/shared-index.js';
-import { rosterOf } from '../../../src/replica/core/membership/roster.js';
-import { forceNewCluster, ReplicatedMap, restoreSnapshot } from '../../../src/replica/index.js';
-import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.js';
-import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
-import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
-import { graftHere } from '../../cli/graft-here.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { copyOf, owner, Ports } from './hosts.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import { DirectoryHostStorage, readHostOwner } from '../../../src/host/storage/directory-host-storage.ts';
+import { SharedIndex } from '../../../src/host/storage/shared-index.ts';
+import { rosterOf } from '../../../src/replica/core/membership/roster.ts';
+import { forceNewCluster, ReplicatedMap, restoreSnapshot } from '../../../src/replica/index.ts';
+import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.ts';
+import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.ts';
+import { graftHere } from '../../cli/graft-here.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { copyOf, owner, Ports } from './hosts.ts';
 
 const segmentBytes = 16_384;
 
@@ -22,7 +22,7 @@ function openHost(directory: string, as = owner) {
 
 /** A stopped host. Group 1 is only in the oldest of three segments, and group 2 has a snapshot. */
 async function stoppedHost(): Promise<string> {
-  const directory = join(await scratchDirectory(), 'host');
+  const directory = join(scratchDirectory(), 'host');
   const shared = await openHost(directory);
   await shared.create([copyOf(1, hardState(5), entry(1, 5))]);
   await shared.remove(9);
@@ -68,14 +68,14 @@ describe('a host refuses', () => {
   });
 
   test("a single replica's directory", async () => {
-    const directory = await scratchDirectory();
+    const directory = scratchDirectory();
     await (await LogUser.open(new DirectoryLogStorage({ directory, owner, segmentBytes }))).log.close();
     await expectRefusal(directory, () => openHost(directory), 'LOG_OWNED_BY_OTHER_ID', 'open it with Replica,');
     await expectRefusal(directory, () => readHostOwner(directory), 'LOG_READ_FAILED', 'of a single replica');
   });
 
   test("a pool voter's directory", async () => {
-    const directory = await scratchDirectory();
+    const directory = scratchDirectory();
     await writeFile(join(directory, 'journal'), 'votes');
     await expectRefusal(directory, () => openHost(directory), 'LOG_OWNED_BY_OTHER_ID', 'of a pool voter');
   });
@@ -114,7 +114,7 @@ test('without these checks, missing segments would silently cost a group, and th
 
 test("a single replica and restoreSnapshot refuse a host's directory", async () => {
   const directory = await stoppedHost();
-  const map = await startMap({ directory: join(await scratchDirectory(), 'map') });
+  const map = await startMap({ directory: join(scratchDirectory(), 'map') });
   await map.set('plan', 'gold');
   const file = await backupOf(map);
   for (const call of [() => startMap({ directory }), () => restoreSnapshot({ directory, id: 'a', file })]) {
@@ -186,7 +186,7 @@ test('a damaged snapshot that is needed affects only its group, which can be rem
 
 test('the owner is read without creating anything', async () => {
   expect(await readHostOwner(await stoppedHost())).toEqual(owner);
-  const empty = join(await scratchDirectory(), 'empty');
+  const empty = join(scratchDirectory(), 'empty');
   await expect(readHostOwner(empty)).rejects.toMatchObject({ code: 'LOG_READ_FAILED' });
   await mkdir(empty);
   await expectRefusal(empty, () => readHostOwner(empty), 'LOG_READ_FAILED', 'has no log');

@@ -1,9 +1,9 @@
 // Rule G10: the bytes of a removed copy leave the disk without further writes.
 import { afterEach, expect, test, vi } from 'vitest';
-import { SegmentedLog } from '../../../src/replica/storage/segmented-log.js';
-import { SimulatedHostStorage, seededRng } from '../../../src/testing/index.js';
-import { entry, LogUser, shown } from '../../../src/testing/log-storage-suite/bench.js';
-import { copyOf, owner, Ports, quiet } from './hosts.js';
+import { SegmentedLog } from '../../../src/replica/storage/segmented-log.ts';
+import { SimulatedHostStorage, seededRng } from '../../../src/testing/index.ts';
+import { entry, LogUser, shown } from '../../../src/testing/log-storage-suite/bench.ts';
+import { copyOf, owner, Ports, quiet } from './hosts.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,9 +1,9 @@
 // Removing a group is how an operator frees a host's disk, so it has to work when little space is left.
 import { expect, test } from 'vitest';
-import { SegmentedSharedLog } from '../../../src/host/storage/shared-log.js';
-import { entry, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
-import { SmallDisk } from '../../storage/small-disk.js';
-import { copyOf, owner, Ports, quiet } from './hosts.js';
+import { SegmentedSharedLog } from '../../../src/host/storage/shared-log.ts';
+import { entry, LogUser } from '../../../src/testing/log-storage-suite/bench.ts';
+import { SmallDisk } from '../../storage/small-disk.ts';
+import { copyOf, owner, Ports, quiet } from './hosts.ts';
 
 const SEGMENT_BYTES = 65_536;
 const WRITES = 20;

@@ -1,8 +1,8 @@
 import { describe, test } from 'vitest';
-import type { HostStorage, SharedLog } from '../../../src/host/storage/host-storage.js';
-import type { LogStorage } from '../../../src/replica/storage/log-storage.js';
-import { describeLogStorage, SimulatedHostStorage, seededRng } from '../../../src/testing/index.js';
-import { copyOf, owner, Ports } from './hosts.js';
+import type { HostStorage, SharedLog } from '../../../src/host/storage/host-storage.ts';
+import type { LogStorage } from '../../../src/replica/storage/log-storage.ts';
+import { describeLogStorage, SimulatedHostStorage, seededRng } from '../../../src/testing/index.ts';
+import { copyOf, owner, Ports } from './hosts.ts';
 
 /** A group's view, for which each opening restarts the host. */
 function restarting(host: HostStorage, group: number): LogStorage & { forget(): void } {

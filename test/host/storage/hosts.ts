@@ -1,7 +1,7 @@
-import type { GraftError } from '../../../src/base/errors.js';
-import { type GroupNumber, parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import type { HostStoragePorts, NewCopy } from '../../../src/host/storage/host-storage.js';
-import type { LogRecord } from '../../../src/replica/core/replication/log.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import { type GroupNumber, parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import type { HostStoragePorts, NewCopy } from '../../../src/host/storage/host-storage.ts';
+import type { LogRecord } from '../../../src/replica/core/replication/log.ts';
 
 export const owner = { cluster: parseClusterName('shop'), id: parseNodeId('a') };
 

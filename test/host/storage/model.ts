@@ -1,12 +1,12 @@
 // A naive model of a shared log, and a random workload that compares the real one with it.
 import assert from 'node:assert';
-import type { GroupNumber } from '../../../src/base/names.js';
-import type { SharedLog } from '../../../src/host/storage/host-storage.js';
-import type { LogRecord } from '../../../src/replica/core/replication/log.js';
-import type { StoredLog } from '../../../src/replica/storage/log-storage.js';
-import { SimulatedHostStorage, seededRng } from '../../../src/testing/index.js';
-import { entry, hardState, shown } from '../../../src/testing/log-storage-suite/bench.js';
-import { owner, Ports, quiet } from './hosts.js';
+import type { GroupNumber } from '../../../src/base/names.ts';
+import type { SharedLog } from '../../../src/host/storage/host-storage.ts';
+import type { LogRecord } from '../../../src/replica/core/replication/log.ts';
+import type { StoredLog } from '../../../src/replica/storage/log-storage.ts';
+import { SimulatedHostStorage, seededRng } from '../../../src/testing/index.ts';
+import { entry, hardState, shown } from '../../../src/testing/log-storage-suite/bench.ts';
+import { owner, Ports, quiet } from './hosts.ts';
 
 interface ModelCopy {
   readonly storageId: number;

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { RecordReader } from '../../../src/host/storage/record-reader.js';
-import { SegmentedLog } from '../../../src/replica/storage/segmented-log.js';
-import type { WriteStep } from '../../../src/testing/disk/simulated-disk.js';
-import { SimulatedHostStorage, type SimulatedHostStorageOptions, seededRng } from '../../../src/testing/index.js';
-import { entry, hardState, LogUser, shown } from '../../../src/testing/log-storage-suite/bench.js';
-import { copyOf, owner, Ports, quiet } from './hosts.js';
+import { RecordReader } from '../../../src/host/storage/record-reader.ts';
+import { SegmentedLog } from '../../../src/replica/storage/segmented-log.ts';
+import type { WriteStep } from '../../../src/testing/disk/simulated-disk.ts';
+import { SimulatedHostStorage, type SimulatedHostStorageOptions, seededRng } from '../../../src/testing/index.ts';
+import { entry, hardState, LogUser, shown } from '../../../src/testing/log-storage-suite/bench.ts';
+import { copyOf, owner, Ports, quiet } from './hosts.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -5,18 +5,18 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { DirectoryHostStorage } from '../../../src/host/storage/directory-host-storage.js';
-import { decodeWrite } from '../../../src/replica/storage/records.js';
-import { writeLogWrite } from '../../../src/replica/wire/replica.pb.js';
-import { LogUser, shown } from '../../../src/testing/log-storage-suite/bench.js';
-import { WireWriter } from '../../../src/wire/protobuf.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { owner, Ports } from './hosts.js';
+import { DirectoryHostStorage } from '../../../src/host/storage/directory-host-storage.ts';
+import { decodeWrite } from '../../../src/replica/storage/records.ts';
+import { writeLogWrite } from '../../../src/replica/wire/replica.pb.ts';
+import { LogUser, shown } from '../../../src/testing/log-storage-suite/bench.ts';
+import { WireWriter } from '../../../src/wire/protobuf.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { owner, Ports } from './hosts.ts';
 
 const FIXTURE = fileURLToPath(new URL('../../fixtures/stored-shared-log-1', import.meta.url));
 
 test('a shared log of version 1 opens with all that it held', async () => {
-  const parent = await scratchDirectory();
+  const parent = scratchDirectory();
   await promisify(execFile)('tar', ['-xzf', join(FIXTURE, 'host.tar.gz'), '--no-same-owner', '-C', parent]);
   const shared = await new DirectoryHostStorage({ directory: join(parent, 'a'), owner }).open(new Ports());
   const copies = [];

@@ -1,8 +1,8 @@
-// The bundles between hosts. test/wire/agreement.test.ts compares their generated code with protobufjs's.
+// The bundles between hosts. test/wire/agreement.full.test.ts compares their generated code with protobufjs's.
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { MAX_NOTICES } from '../../../src/host/core/covers/messages.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { MAX_NOTICES } from '../../../src/host/core/covers/messages.ts';
 import {
   BUNDLE_OVERHEAD_BYTES,
   type Bundle,
@@ -13,10 +13,10 @@ import {
   FRAME_OVERHEAD_BYTES,
   SESSION_OVERHEAD_BYTES,
   SESSION_SLOTS,
-} from '../../../src/host/wire/codec.js';
-import { writeBundle } from '../../../src/host/wire/host.pb.js';
-import { WireWriter } from '../../../src/wire/protobuf.js';
-import { rounds } from '../../support/rounds.js';
+} from '../../../src/host/wire/codec.ts';
+import { writeBundle } from '../../../src/host/wire/host.pb.ts';
+import { WireWriter } from '../../../src/wire/protobuf.ts';
+import { rounds } from '../../support/rounds.ts';
 
 const MOST = Number.MAX_SAFE_INTEGER;
 const EMPTY: Bundle = { from: parseNodeId('a'), clusterId: 0, frames: [], beat: undefined, answer: undefined };

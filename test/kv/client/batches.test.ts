@@ -2,11 +2,11 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { text } from 'node:stream/consumers';
 import { describe, expect, test, vi } from 'vitest';
-import { KvBatches } from '../../../src/kv/client/kv-batches.js';
-import { KvTransport } from '../../../src/kv/client/kv-transport.js';
-import { serve, until } from '../server/served-map.js';
-import { clientOf, type Fault, frozen, gateway, movableClock, rejects, relay } from './gateway.js';
-import { recordBatches, untilBatching } from './sent-batches.js';
+import { KvBatches } from '../../../src/kv/client/kv-batches.ts';
+import { KvTransport } from '../../../src/kv/client/kv-transport.ts';
+import { serve, until } from '../server/served-map.ts';
+import { clientOf, type Fault, frozen, gateway, movableClock, rejects, relay } from './gateway.ts';
+import { recordBatches, untilBatching } from './sent-batches.ts';
 
 const outcomes = (calls) => Promise.all(calls.map((call) => call.catch((error) => error.code ?? error)));
 const times = (length: number, call: (key: string) => unknown) => Array.from({ length }, (_, at) => call(`k${at}`));

@@ -5,14 +5,13 @@ import { join } from 'node:path';
 import { onTestFailed, onTestFinished, vi } from 'vitest';
 import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
-import { graftHere } from '../../cli/graft-here.js';
-import { GraftProcess } from '../../cli/graft-process.js';
-import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
-import { compiledSourceDir } from '../../support/compiled.js';
-import type { Identity } from '../../transport/http/certificates.js';
-import type { DriverSettings } from '../../verification/chaos/member-settings.js';
-import type { Network } from '../../verification/chaos/network.js';
-import { clientOf } from './gateway.js';
+import { graftHere } from '../../cli/graft-here.ts';
+import { GraftProcess } from '../../cli/graft-process.ts';
+import { PATIENT_FLAGS } from '../../docs/patient-timings.ts';
+import type { Identity } from '../../transport/http/certificates.ts';
+import type { DriverSettings } from '../../verification/chaos/member-settings.ts';
+import type { Network } from '../../verification/chaos/network.ts';
+import { clientOf } from './gateway.ts';
 
 export const WAIT = { timeout: 90_000, interval: 50 };
 /** The proxies of a network run in this process, so busy clients delay the heartbeats. */
@@ -28,7 +27,6 @@ interface ClusterOptions {
 
 export type KvNode = Awaited<ReturnType<typeof startCluster>>[number];
 
-export const currentProgram = async () => join(await compiledSourceDir(), 'cli/main.js');
 export const releasedProgram = () => join(builtRelease(), 'dist/cli/main.js');
 
 export async function startCluster(program: string, ids: readonly string[], options: ClusterOptions = {}) {

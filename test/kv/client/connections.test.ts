@@ -1,12 +1,12 @@
 // How KvClient connects: the forms of an endpoint, TLS, and tokens.
 import { once } from 'node:events';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { parseFlags } from '../../../src/cli/flags/flags.js';
-import { readServedCertificate, SERVED_TLS_FLAGS } from '../../../src/cli/kv/tls-flags.js';
-import { temporaryFiles } from '../../support/temporary-files.js';
-import { Authority, type Identity } from '../../transport/http/certificates.js';
-import { serve } from '../server/served-map.js';
-import { clientOf, failureOf, gateway, movableClock, rejects, relay } from './gateway.js';
+import { parseFlags } from '../../../src/cli/flags/flags.ts';
+import { readServedCertificate, SERVED_TLS_FLAGS } from '../../../src/cli/kv/tls-flags.ts';
+import { temporaryFiles } from '../../support/temporary-files.ts';
+import { Authority, type Identity } from '../../transport/http/certificates.ts';
+import { serve } from '../server/served-map.ts';
+import { clientOf, failureOf, gateway, movableClock, rejects, relay } from './gateway.ts';
 
 test('an endpoint needs no scheme, and with direct: false is reached through the global fetch', async () => {
   const spy = vi.spyOn(globalThis, 'fetch');

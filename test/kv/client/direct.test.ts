@@ -1,10 +1,10 @@
 // The option `direct`, which is on by default. Each endpoint is a proxy for one map, and gives the hint that a test sets.
 import dns from 'node:dns';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { KvClient } from '../../../src/client/index.js';
-import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.js';
-import { serve, until } from '../server/served-map.js';
-import { clientOf, frozen, gateway, movableClock, relay } from './gateway.js';
+import { KvClient } from '../../../src/client/index.ts';
+import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.ts';
+import { serve, until } from '../server/served-map.ts';
+import { clientOf, frozen, gateway, movableClock, relay } from './gateway.ts';
 
 async function setUp(hints: (string | undefined)[], direct?: boolean, hosts: string[] = []) {
   const { port } = await serve({ machineVersion: 4 });

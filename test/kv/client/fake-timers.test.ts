@@ -1,9 +1,9 @@
 // KvClient in a user's test that fakes the global timers, and talks to a real server.
 import { afterEach, expect, test, vi } from 'vitest';
-import { kvClock } from '../../../src/kv/client/kv-clock.js';
-import { serve } from '../server/served-map.js';
-import { clientOf, type Fault, failureOf, frozen, gateway, rejects, relay } from './gateway.js';
-import { recordBatches, untilBatching } from './sent-batches.js';
+import { kvClock } from '../../../src/kv/client/kv-clock.ts';
+import { serve } from '../server/served-map.ts';
+import { clientOf, type Fault, failureOf, frozen, gateway, rejects, relay } from './gateway.ts';
+import { recordBatches, untilBatching } from './sent-batches.ts';
 
 afterEach(() => void vi.unstubAllGlobals());
 

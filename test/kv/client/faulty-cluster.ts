@@ -1,15 +1,16 @@
 // A new cluster under load, in which one node at a time fails while it has a client's write.
 import { expect, onTestFinished, vi } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import { Authority } from '../../transport/http/certificates.js';
-import { HttpNetwork } from '../../verification/chaos/http-network.js';
-import { NatsNetwork } from '../../verification/chaos/nats-network.js';
-import type { Network } from '../../verification/chaos/network.js';
-import { currentProgram, type KvNode, leaderOf, startCluster, untilServing, untilWriteIds, WAIT } from './cluster.js';
-import { startHaproxy } from './haproxy.js';
-import { startNginx } from './nginx.js';
-import { type Interceptor, recordWrites } from './sent-writes.js';
-import { startWorkload } from './workload.js';
+import { GRAFT_MAIN } from '../../support/built.ts';
+import { Authority } from '../../transport/http/certificates.ts';
+import { HttpNetwork } from '../../verification/chaos/http-network.ts';
+import { NatsNetwork } from '../../verification/chaos/nats-network.ts';
+import type { Network } from '../../verification/chaos/network.ts';
+import { type KvNode, leaderOf, startCluster, untilServing, untilWriteIds, WAIT } from './cluster.ts';
+import { startHaproxy } from './haproxy.ts';
+import { startNginx } from './nginx.ts';
+import { type Interceptor, recordWrites } from './sent-writes.ts';
+import { startWorkload } from './workload.ts';
 
 const IDS = ['a', 'b', 'c'];
 /** nginx avoids a frozen node only after a timeout of its own. It must exceed the 5 s between the lines of an idle stream. */
@@ -66,7 +67,7 @@ export async function expectExactlyOnce({ peers, clients }: Deployment, failures
   onTestFinished(() => network[Symbol.asyncDispose]());
   await using authority = clients === 'TLS' ? await Authority.create() : undefined;
   const tls = await authority?.issue(['localhost']);
-  const nodes = await startCluster(await currentProgram(), IDS, { network, tls });
+  const nodes = await startCluster(GRAFT_MAIN, IDS, { network, tls });
   await untilWriteIds(nodes);
   const nginx = clients === 'nginx' ? await startNginx(await freePort(), nodes, NGINX_DIRECTIVES) : undefined;
   const { copies, interceptNext } = recordWrites();

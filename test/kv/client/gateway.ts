@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer, type ServerOptions } from 'node:https';
 import { onTestFinished, vi } from 'vitest';
-import { KvClient, type KvClientOptions } from '../../../src/client/index.js';
+import { KvClient, type KvClientOptions } from '../../../src/client/index.ts';
 
 /** `forward` passes the request to the node, and resolves with its response. */
 export type Fault = (response: ServerResponse, forward: () => Promise<IncomingMessage>) => unknown;

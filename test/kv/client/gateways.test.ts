@@ -6,9 +6,9 @@ import { buffer } from 'node:stream/consumers';
 import { inspect } from 'node:util';
 import { getGlobalDispatcher, ProxyAgent, setGlobalDispatcher } from 'undici';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.js';
-import { serve } from '../server/served-map.js';
-import { clientOf, type Fault, failureOf, gateway, methodOf, rejects, relay } from './gateway.js';
+import { KvEndpoint } from '../../../src/kv/client/kv-endpoint.ts';
+import { serve } from '../server/served-map.ts';
+import { clientOf, type Fault, failureOf, gateway, methodOf, rejects, relay } from './gateway.ts';
 
 const LONG = { timeoutMs: 600_000 };
 const ESCAPED = '\u0001'.repeat(50_000);

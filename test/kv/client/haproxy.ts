@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { onTestFinished } from 'vitest';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { temporaryFiles } from '../../support/temporary-files.js';
+import { temporaryFiles } from '../../support/temporary-files.ts';
 
 /** Starts an HAProxy that adds no header, and repeats any request on another node after a lost response or a 5xx. */
 export async function startHaproxy(port: number, upstreams: readonly { url: string }[]) {

@@ -1,9 +1,9 @@
 // KvClient with silent nodes and too many calls, in simulated time. A replacement of `fetch` stands for the nodes.
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { kvClock } from '../../../src/kv/client/kv-clock.js';
-import { KvQueue } from '../../../src/kv/client/kv-queue.js';
-import { systemClock } from '../../../src/runtime/clock.js';
-import { clientOf as anyClientOf, CHECKS } from './gateway.js';
+import { kvClock } from '../../../src/kv/client/kv-clock.ts';
+import { KvQueue } from '../../../src/kv/client/kv-queue.ts';
+import { systemClock } from '../../../src/runtime/clock.ts';
+import { clientOf as anyClientOf, CHECKS } from './gateway.ts';
 
 const NEVER = 1e9;
 const LINES = 'application/x-ndjson';

@@ -1,7 +1,7 @@
 import { text } from 'node:stream/consumers';
-import { serve } from '../server/served-map.js';
-import { clientOf, gateway, relay } from './gateway.js';
-import { recordBatches, untilBatching } from './sent-batches.js';
+import { serve } from '../server/served-map.ts';
+import { clientOf, gateway, relay } from './gateway.ts';
+import { recordBatches, untilBatching } from './sent-batches.ts';
 
 export const WRITES = /^(?!GET)/;
 /** The valid value with the longest JSON. */

@@ -1,4 +1,4 @@
-import { type Fault, relay } from './gateway.js';
+import { type Fault, relay } from './gateway.ts';
 
 /** Breaks the connection to a gateway after the node has applied the next write. */
 export function loseNextResponse(link: { fault: Fault }): void {

@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { ensureNginx } from '../../../scripts/install/ensure-nginx.mjs';
-import { temporaryFiles } from '../../support/temporary-files.js';
+import { temporaryFiles } from '../../support/temporary-files.ts';
 
 /** Starts an nginx that balances between `upstreams`, compresses, keeps its connections, and serves under `path`. */
 export async function startNginx(port: number, upstreams: readonly { url: string }[], directives = '', path = '/kv') {

@@ -2,9 +2,10 @@
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { builtRelease } from '../../../scripts/build/built-release.mjs';
-import { currentProgram, releasedProgram, startCluster, untilWriteIds, WAIT } from './cluster.js';
-import { restart } from './upgrade.js';
-import { startWorkload } from './workload.js';
+import { GRAFT_MAIN } from '../../support/built.ts';
+import { releasedProgram, startCluster, untilWriteIds, WAIT } from './cluster.ts';
+import { restart } from './upgrade.ts';
+import { startWorkload } from './workload.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
 
@@ -16,7 +17,7 @@ test('current clients, direct or not, and one of 2.0 work while its nodes are up
   const { failures, progress, check } = await startWorkload(nodes, { OldClient, isDirect, timeoutMs: WAIT.timeout });
   await progress();
   for (const node of nodes) {
-    await restart(node, await currentProgram());
+    await restart(node, GRAFT_MAIN);
     await progress();
   }
   await check();

@@ -1,7 +1,7 @@
 import { onTestFinished, vi } from 'vitest';
-import type { KvClient } from '../../../src/client/index.js';
-import { KvTransport } from '../../../src/kv/client/kv-transport.js';
-import { CHECKS } from './gateway.js';
+import type { KvClient } from '../../../src/client/index.ts';
+import { KvTransport } from '../../../src/kv/client/kv-transport.ts';
+import { CHECKS } from './gateway.ts';
 
 export interface SentBatch {
   readonly url: string;

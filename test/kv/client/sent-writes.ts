@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { type KvHttpResponse, KvTransport } from '../../../src/kv/client/kv-transport.js';
+import { type KvHttpResponse, KvTransport } from '../../../src/kv/client/kv-transport.ts';
 
 export type Interceptor = (send: () => Promise<KvHttpResponse>) => Promise<KvHttpResponse>;
 

@@ -1,7 +1,7 @@
 // The steps of an upgrade, and of turning on write ids.
 import { randomUUID } from 'node:crypto';
 import { expect, vi } from 'vitest';
-import { type KvNode, untilServing, WAIT } from './cluster.js';
+import { type KvNode, untilServing, WAIT } from './cluster.ts';
 
 /** Asks again while the node has no leader. */
 function ask({ url }: KvNode, path: string, init?: RequestInit) {

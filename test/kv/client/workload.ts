@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, vi } from 'vitest';
-import { KvClient, type KvClientOptions } from '../../../src/client/index.js';
-import { seededRandom } from '../../support/seeded-random.js';
-import { checkMapHistory, type MapCall, type MapOperation } from '../../verification/histories/map-history.js';
-import { carryOut, operateOn } from '../../verification/histories/map-workload.js';
-import { checkWatchers, type WatchHistory } from '../../verification/histories/watch-history.js';
-import { WAIT } from './cluster.js';
+import { KvClient, type KvClientOptions } from '../../../src/client/index.ts';
+import { seededRandom } from '../../support/seeded-random.ts';
+import { checkMapHistory, type MapCall, type MapOperation } from '../../verification/histories/map-history.ts';
+import { carryOut, operateOn } from '../../verification/histories/map-workload.ts';
+import { checkWatchers, type WatchHistory } from '../../verification/histories/watch-history.ts';
+import { WAIT } from './cluster.ts';
 
 /** The concurrent calls of each client. Pairs of them use the same keys. */
 const CALLERS = [0, 1, 2, 3];

@@ -1,23 +1,15 @@
 // Write ids through every failure of a minority, and while they are turned on. write-ids.long.test.ts has a sample.
 import { expect, test, vi } from 'vitest';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import {
-  currentProgram,
-  type KvNode,
-  leaderOf,
-  releasedProgram,
-  startCluster,
-  untilServing,
-  untilWriteIds,
-  WAIT,
-} from './cluster.js';
-import { type Deployment, expectExactlyOnce, type Failure } from './faulty-cluster.js';
-import { gateway, rejects, relay } from './gateway.js';
-import { startHaproxy } from './haproxy.js';
-import { recordWrites } from './sent-writes.js';
-import { expectIdsOff, expectIdsOn, restart } from './upgrade.js';
-import { programWithoutIds } from './without-ids.js';
-import { startWorkload } from './workload.js';
+import { GRAFT_MAIN } from '../../support/built.ts';
+import { type KvNode, leaderOf, releasedProgram, startCluster, untilServing, untilWriteIds, WAIT } from './cluster.ts';
+import { type Deployment, expectExactlyOnce, type Failure } from './faulty-cluster.ts';
+import { gateway, rejects, relay } from './gateway.ts';
+import { startHaproxy } from './haproxy.ts';
+import { recordWrites } from './sent-writes.ts';
+import { expectIdsOff, expectIdsOn, restart } from './upgrade.ts';
+import { programWithoutIds } from './without-ids.ts';
+import { startWorkload } from './workload.ts';
 
 vi.setConfig({ testTimeout: 900_000 });
 
@@ -39,7 +31,7 @@ test.each<Deployment>([
 );
 
 test('no write is applied twice when HAProxy repeats it by itself, and passes on a refusal', async () => {
-  const nodes = await startCluster(await currentProgram(), ['a']);
+  const nodes = await startCluster(GRAFT_MAIN, ['a']);
   await untilWriteIds(nodes);
   let requests = 0;
   // Every few requests, a response is lost, and the next request is refused with a status that HAProxy does not retry.
@@ -64,7 +56,7 @@ async function untilCompared(nodes: readonly KvNode[]): Promise<void> {
 }
 
 test('a cluster without write ids gets them once its leader is upgraded and all members are up', async () => {
-  const current = await currentProgram();
+  const current = GRAFT_MAIN;
   const nodes = await startCluster(await programWithoutIds(), ['a', 'b', 'c']);
   const [a, b, c] = nodes;
   const { copies } = recordWrites();

@@ -1,13 +1,14 @@
 // Rule 53, write ids (docs/internals/replication.md), on real processes. write-ids-matrix.long.test.ts has more failures.
 import { readdir } from 'node:fs/promises';
 import { expect, test, vi } from 'vitest';
-import { graft } from '../../cli/graft-process.js';
-import { currentProgram, type KvNode, releasedProgram, startCluster, untilWriteIds, WAIT } from './cluster.js';
-import { expectExactlyOnce } from './faulty-cluster.js';
-import { clientOf, failureOf, gateway, relay } from './gateway.js';
-import { loseNextResponse } from './lost-response.js';
-import { expectIdsOff, expectIdsOn, restart } from './upgrade.js';
-import { programWithoutIds } from './without-ids.js';
+import { graft } from '../../cli/graft-process.ts';
+import { GRAFT_MAIN } from '../../support/built.ts';
+import { type KvNode, releasedProgram, startCluster, untilWriteIds, WAIT } from './cluster.ts';
+import { expectExactlyOnce } from './faulty-cluster.ts';
+import { clientOf, failureOf, gateway, relay } from './gateway.ts';
+import { loseNextResponse } from './lost-response.ts';
+import { expectIdsOff, expectIdsOn, restart } from './upgrade.ts';
+import { programWithoutIds } from './without-ids.ts';
 
 const PATIENT = { timeoutMs: WAIT.timeout };
 vi.setConfig({ testTimeout: 600_000 });
@@ -28,7 +29,7 @@ async function lossyLinkTo({ url }: KvNode) {
 
 // A single node has no peer that could refill its directory.
 test('a map without write ids gets them from the upgrade, also after a snapshot, and keeps them after a rollback', async () => {
-  const current = await currentProgram();
+  const current = GRAFT_MAIN;
   const nodes = await startCluster(await programWithoutIds(), ['a']);
   const [node] = nodes;
   const kv = clientOf(nodes, PATIENT);
@@ -57,7 +58,7 @@ test('a map without write ids gets them from the upgrade, also after a snapshot,
 });
 
 test('graft kv put and del succeed, and are applied once, although their responses are lost', async () => {
-  const nodes = await startCluster(await currentProgram(), ['a']);
+  const nodes = await startCluster(GRAFT_MAIN, ['a']);
   await untilWriteIds(nodes);
   const kv = clientOf(nodes, PATIENT);
   const watcher = kv.watch({ after: (await kv.list()).version });

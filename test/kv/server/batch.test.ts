@@ -2,10 +2,10 @@
 import { EventEmitter } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
-import { UnsentBytes } from '../../../src/kv/server/client-bytes.js';
-import { KvAccess } from '../../../src/kv/server/kv-access.js';
-import { temporaryFiles } from '../../support/temporary-files.js';
-import { serve, until } from './served-map.js';
+import { UnsentBytes } from '../../../src/kv/server/client-bytes.ts';
+import { KvAccess } from '../../../src/kv/server/kv-access.ts';
+import { temporaryFiles } from '../../support/temporary-files.ts';
+import { serve, until } from './served-map.ts';
 
 const SET = { write: { key: 'k', value: 'v' } };
 const GET = { get: 'k' };

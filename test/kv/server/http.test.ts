@@ -5,10 +5,10 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test, vi } from 'vitest';
-import { Credentials } from '../../../src/transport/peers/credentials.js';
-import { temporaryFiles } from '../../support/temporary-files.js';
-import { recordWarnings } from '../../support/warnings.js';
-import { serve, until } from './served-map.js';
+import { Credentials } from '../../../src/transport/peers/credentials.ts';
+import { temporaryFiles } from '../../support/temporary-files.ts';
+import { recordWarnings } from '../../support/warnings.ts';
+import { serve, until } from './served-map.ts';
 
 /** Sends bytes, and resolves with everything that arrives until the server closes the connection. */
 function sendRaw(port: number, bytes: string): Promise<string> {

@@ -4,13 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { KvClient } from '../../../src/client/index.js';
-import { graftHere } from '../../cli/graft-here.js';
-import { GraftProcess } from '../../cli/graft-process.js';
-import { PATIENT_FLAGS } from '../../docs/patient-timings.js';
-import { compiledSourceDir } from '../../support/compiled.js';
-import { temporaryFiles } from '../../support/temporary-files.js';
-import { Authority } from '../../transport/http/certificates.js';
+import { KvClient } from '../../../src/client/index.ts';
+import { graftHere } from '../../cli/graft-here.ts';
+import { GraftProcess } from '../../cli/graft-process.ts';
+import { PATIENT_FLAGS } from '../../docs/patient-timings.ts';
+import { GRAFT_MAIN } from '../../support/built.ts';
+import { temporaryFiles } from '../../support/temporary-files.ts';
+import { Authority } from '../../transport/http/certificates.ts';
 
 const IDS = ['a', 'b', 'c'];
 const TOKEN = 'Zq8sVb2LmXw4Tn6RkYp0';
@@ -56,7 +56,7 @@ async function createCluster() {
     for (const [part, pem] of Object.entries(parts)) await write(`${name}.${part}`, pem);
   const tls = await authority.issue(['client']);
   const [network, ports] = [await startNetwork(), await freePorts(2 * IDS.length)];
-  const current = `${await compiledSourceDir()}/cli/main.js`;
+  const current = GRAFT_MAIN;
   const peerFlags = (id: string) => [
     '--cluster=locks',
     `--peers=${IDS.map((to) => `${to}=https://127.0.0.1:${network.port(id, to)}`)}`,

@@ -7,8 +7,8 @@ import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { ensureNginx } from '../../../scripts/install/ensure-nginx.mjs';
-import { GraftProcess } from '../../cli/graft-process.js';
-import { temporaryFiles } from '../../support/temporary-files.js';
+import { GraftProcess } from '../../cli/graft-process.ts';
+import { temporaryFiles } from '../../support/temporary-files.ts';
 
 const LIMIT = { timeout: 60_000, interval: 50 };
 const TOKEN = 'the-token-of-this-test';

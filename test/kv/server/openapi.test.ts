@@ -5,9 +5,9 @@ import { text } from 'node:stream/consumers';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { GraftError } from '../../../src/base/errors.js';
-import { KV_STATUS } from '../../../src/kv/server/kv-error.js';
-import { serve, until } from './served-map.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { KV_STATUS } from '../../../src/kv/server/kv-error.ts';
+import { serve, until } from './served-map.ts';
 
 const source = readFileSync(new URL('../../../docs/reference/kv.openapi.yaml', import.meta.url), 'utf8');
 const api = inline(parse(source), parse(source));

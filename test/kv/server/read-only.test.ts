@@ -3,11 +3,11 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { request } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
-import { KvAccess } from '../../../src/kv/server/kv-access.js';
-import { Credentials } from '../../../src/transport/peers/credentials.js';
-import { graftHere } from '../../cli/graft-here.js';
-import { temporaryFiles } from '../../support/temporary-files.js';
-import { serve, until } from './served-map.js';
+import { KvAccess } from '../../../src/kv/server/kv-access.ts';
+import { Credentials } from '../../../src/transport/peers/credentials.ts';
+import { graftHere } from '../../cli/graft-here.ts';
+import { temporaryFiles } from '../../support/temporary-files.ts';
+import { serve, until } from './served-map.ts';
 
 const [READER, WRITER] = ['Zq8sVb2LmXw4Tn6RkYp0', 'HdJc5Ue7Ga1Fo3Ki9NyB'];
 const fileOf = (text: string) => `data:;base64,${btoa(text)}`;

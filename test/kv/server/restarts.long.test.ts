@@ -8,13 +8,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { builtRelease } from '../../../scripts/build/built-release.mjs';
-import { compiledLibrary } from '../../../scripts/build/compiled-library.mjs';
 import { freePort } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { KvClient } from '../../../src/client/index.js';
+import { KvClient } from '../../../src/client/index.ts';
+import { GRAFT_MAIN } from '../../support/built.ts';
 
 const LIMIT = { timeout: 60_000, interval: 100 };
-const MAIN = join(compiledLibrary().folder, 'cli/main.js');
 
 async function startCluster(ids: string[], { descriptors = 1_024, flags = [] as string[] }) {
   const folder = await mkdtemp(join(tmpdir(), 'graft-kv-restarts-'));
@@ -32,7 +31,7 @@ async function startCluster(ids: string[], { descriptors = 1_024, flags = [] as 
     const args = `kv -c flags --voters ${ids} --peers ${peers} --id ${ids[at]} --serve ${ports[at]}`.split(' ');
     const command = [
       process.execPath,
-      MAIN,
+      GRAFT_MAIN,
       ...args,
       ...flags,
       '--initial-cluster-state=new',

@@ -2,11 +2,11 @@ import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished, vi } from 'vitest';
-import { KvAccess } from '../../../src/kv/server/kv-access.js';
-import { type KvLimits, kvLimits } from '../../../src/kv/server/kv-limits.js';
-import { KvServer } from '../../../src/kv/server/kv-server.js';
-import type { ServedCertificate } from '../../../src/kv/server/served-certificate.js';
-import { loneStore, type StoreOptions } from '../../support/lone-store.js';
+import { KvAccess } from '../../../src/kv/server/kv-access.ts';
+import { type KvLimits, kvLimits } from '../../../src/kv/server/kv-limits.ts';
+import { KvServer } from '../../../src/kv/server/kv-server.ts';
+import type { ServedCertificate } from '../../../src/kv/server/served-certificate.ts';
+import { loneStore, type StoreOptions } from '../../support/lone-store.ts';
 
 export const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000, interval: 5 });
 

@@ -1,15 +1,15 @@
 // The HTTP side of graft kv. Its state machine stands alone here; test/docs/kv.long.test.ts has real replicas.
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { GraftError } from '../../../src/base/errors.js';
-import { KV_STATUS } from '../../../src/kv/server/kv-error.js';
-import { graftHere } from '../../cli/graft-here.js';
-import { serve, until } from './served-map.js';
+import { describe, expect, test, vi } from 'vitest';
+import { GraftError } from '../../../src/base/errors.ts';
+import { KV_STATUS } from '../../../src/kv/server/kv-error.ts';
+import { graftHere } from '../../cli/graft-here.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { serve, until } from './served-map.ts';
 
 const LONGEST = 128 * 1_024;
 
@@ -108,8 +108,7 @@ describe('refusals', () => {
   });
 
   test('meet everybody without the token; twin: with it, any host name comes in', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'graft-kv-'));
-    onTestFinished(() => rm(folder, { recursive: true }));
+    const folder = scratchDirectory();
     await writeFile(join(folder, 'tokens'), 'the-first-long-token\nthe-second-long-token\n');
     const { ask } = await serve({}, join(folder, 'tokens'));
     for (const line of ['PUT /kv/k', 'GET /kv', 'GET /changes']) expect(await ask(line)).toBe('401 WRONG_TOKEN');

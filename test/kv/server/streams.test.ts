@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { describe, expect, test, vi } from 'vitest';
-import { UnsentBytes } from '../../../src/kv/server/client-bytes.js';
-import { kvLimits } from '../../../src/kv/server/kv-limits.js';
-import { LineWriter } from '../../../src/kv/server/line-writer.js';
-import { Turns } from '../../../src/kv/server/turns.js';
-import { MapMachine } from '../../../src/map/map-machine.js';
-import { serve, until } from './served-map.js';
+import { UnsentBytes } from '../../../src/kv/server/client-bytes.ts';
+import { kvLimits } from '../../../src/kv/server/kv-limits.ts';
+import { LineWriter } from '../../../src/kv/server/line-writer.ts';
+import { Turns } from '../../../src/kv/server/turns.ts';
+import { MapMachine } from '../../../src/map/map-machine.ts';
+import { serve, until } from './served-map.ts';
 
 const LONG = 'x'.repeat(128 * 1_024);
 const nextTurn = () => new Promise((resolve) => setImmediate(resolve));

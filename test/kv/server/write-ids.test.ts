@@ -1,6 +1,6 @@
 // Rule 53, write ids, as a client in any language meets them.
 import { expect, test } from 'vitest';
-import { serve } from './served-map.js';
+import { serve } from './served-map.ts';
 
 const WRITER = '0f8fad5b-d9cb-469f-a165-70867728950e';
 const id = `0.${WRITER}.1`;

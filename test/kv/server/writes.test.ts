@@ -1,6 +1,6 @@
 // Expiry, transactions and the size limit, as clients of graft kv meet them.
 import { describe, expect, test } from 'vitest';
-import { serve } from './served-map.js';
+import { serve } from './served-map.ts';
 
 const set = (key: unknown, value: unknown = 'v') => ({ key, value });
 

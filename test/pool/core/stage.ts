@@ -1,23 +1,23 @@
-import type { Instant } from '../../../src/base/instants.js';
-import type { NodeId } from '../../../src/base/names.js';
-import { parseNodeId } from '../../../src/base/names.js';
+import type { Instant } from '../../../src/base/instants.ts';
+import type { NodeId } from '../../../src/base/names.ts';
+import { parseNodeId } from '../../../src/base/names.ts';
 import {
   type ElectionName,
   parseElectionName,
   parsePoolName,
   type Session,
   type WriteNumber,
-} from '../../../src/pool/core/ids.js';
-import { MemberRules } from '../../../src/pool/core/member/member-rules.js';
-import type { MemberEffect, MemberRulesOptions } from '../../../src/pool/core/member-io.js';
-import type { VoterList } from '../../../src/pool/core/messages.js';
-import { DEFAULT_VOTER_OPTIONS, parseVoterSettings, type VoterOptions } from '../../../src/pool/core/options.js';
-import { type ChangedList, ListChange, type ListEdit } from '../../../src/pool/core/reconfiguration/list-change.js';
-import { type JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.js';
-import type { VoterEffect, VoterRulesOptions } from '../../../src/pool/core/voter/voter-io.js';
-import { VoterRules } from '../../../src/pool/core/voter/voter-rules.js';
-import { Timeline } from '../../verification/simulation/cores/timeline.js';
-import type { MemberCommand, VoterCommand } from './commands.js';
+} from '../../../src/pool/core/ids.ts';
+import { MemberRules } from '../../../src/pool/core/member/member-rules.ts';
+import type { MemberEffect, MemberRulesOptions } from '../../../src/pool/core/member-io.ts';
+import type { VoterList } from '../../../src/pool/core/messages.ts';
+import { DEFAULT_VOTER_OPTIONS, parseVoterSettings, type VoterOptions } from '../../../src/pool/core/options.ts';
+import { type ChangedList, ListChange, type ListEdit } from '../../../src/pool/core/reconfiguration/list-change.ts';
+import { type JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.ts';
+import type { VoterEffect, VoterRulesOptions } from '../../../src/pool/core/voter/voter-io.ts';
+import { VoterRules } from '../../../src/pool/core/voter/voter-rules.ts';
+import { Timeline } from '../../verification/simulation/cores/timeline.ts';
+import type { MemberCommand, VoterCommand } from './commands.ts';
 
 export const POOL = parsePoolName('orders');
 export const ELECTION = parseElectionName('report');

@@ -1,15 +1,15 @@
-import type { Instant } from '../../../src/base/instants.js';
-import { leaseDurationMs } from '../../../src/base/lease.js';
-import { parseNodeId } from '../../../src/base/names.js';
+import type { Instant } from '../../../src/base/instants.ts';
+import { leaseDurationMs } from '../../../src/base/lease.ts';
+import { parseNodeId } from '../../../src/base/names.ts';
 import {
   type ElectionName,
   type PoolName,
   parseElectionName,
   parsePoolName,
   type WriteNumber,
-} from '../../../src/pool/core/ids.js';
-import { MemberRules } from '../../../src/pool/core/member/member-rules.js';
-import type { MemberEffect } from '../../../src/pool/core/member-io.js';
+} from '../../../src/pool/core/ids.ts';
+import { MemberRules } from '../../../src/pool/core/member/member-rules.ts';
+import type { MemberEffect } from '../../../src/pool/core/member-io.ts';
 import type {
   Answer,
   Claim,
@@ -20,12 +20,12 @@ import type {
   Stance,
   StanceKind,
   VoterList,
-} from '../../../src/pool/core/messages.js';
-import { DEFAULT_VOTER_OPTIONS, parseVoterSettings, type VoterOptions } from '../../../src/pool/core/options.js';
-import { type JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.js';
-import type { VoterEffect } from '../../../src/pool/core/voter/voter-io.js';
-import { VoterRules } from '../../../src/pool/core/voter/voter-rules.js';
-import type { MemberCommand, VoterCommand } from './commands.js';
+} from '../../../src/pool/core/messages.ts';
+import { DEFAULT_VOTER_OPTIONS, parseVoterSettings, type VoterOptions } from '../../../src/pool/core/options.ts';
+import { type JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.ts';
+import type { VoterEffect } from '../../../src/pool/core/voter/voter-io.ts';
+import { VoterRules } from '../../../src/pool/core/voter/voter-rules.ts';
+import type { MemberCommand, VoterCommand } from './commands.ts';
 
 export const POOL = parsePoolName('orders');
 export const REPORT = parseElectionName('report');

@@ -2,9 +2,9 @@
 //   GRAFT_SEED=123 npx vitest run test/pool/core/worlds.test.ts                 one world
 //   GRAFT_SEED=1 GRAFT_SEEDS=20000 npx vitest run test/pool/core/worlds.test.ts   many
 import { describe, expect, test } from 'vitest';
-import { rounds } from '../../support/rounds.js';
-import { describeCoreFailure } from '../../verification/simulation/cores/core-world.js';
-import { POOL_CORE_COVERAGE, PoolWorld } from './world/world.js';
+import { rounds } from '../../support/rounds.ts';
+import { describeCoreFailure } from '../../verification/simulation/cores/core-world.ts';
+import { POOL_CORE_COVERAGE, PoolWorld } from './world/world.ts';
 
 const first = Number(process.env['GRAFT_SEED'] ?? 1);
 const asked = process.env['GRAFT_SEED'] !== undefined;

@@ -1,9 +1,9 @@
 /** Everything in a pool that waits takes an AbortSignal. */
 import { expect, test } from 'vitest';
-import { Pool, Voter } from '../../../src/pool/index.js';
-import { NodeClock } from '../../../src/testing/clock/node-clock.js';
-import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { ELECTION, PoolSim, VOTERS } from '../pool-sim.js';
+import { Pool, Voter } from '../../../src/pool/index.ts';
+import { NodeClock } from '../../../src/testing/clock/node-clock.ts';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
+import { ELECTION, PoolSim, VOTERS } from '../pool-sim.ts';
 
 const ENOUGH = new Error('enough');
 

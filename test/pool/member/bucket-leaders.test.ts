@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { parseElectionName } from '../../../src/pool/core/ids.js';
-import { BucketLeaders } from '../../../src/pool/member/leaders/bucket-leaders.js';
-import { electionKey, encodeRecord, sessionKey } from '../../../src/pool/wire/bucket-json.js';
-import { SimulatedClock } from '../../../src/testing/clock/simulated-clock.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { parseElectionName } from '../../../src/pool/core/ids.ts';
+import { BucketLeaders } from '../../../src/pool/member/leaders/bucket-leaders.ts';
+import { electionKey, encodeRecord, sessionKey } from '../../../src/pool/wire/bucket-json.ts';
+import { SimulatedClock } from '../../../src/testing/clock/simulated-clock.ts';
 
 const ELECTION = parseElectionName('tenant.17');
 const PROMISE_MS = 3_000;

@@ -3,10 +3,10 @@
  * promise; rule P5, lease).
  */
 import { describe, expect, test } from 'vitest';
-import type { Clock } from '../../../src/runtime/clock.js';
-import { NodeClock } from '../../../src/testing/clock/node-clock.js';
-import { recordWarnings } from '../../support/warnings.js';
-import { ELECTION, Job, PoolSim, VOTERS } from '../pool-sim.js';
+import type { Clock } from '../../../src/runtime/clock.ts';
+import { NodeClock } from '../../../src/testing/clock/node-clock.ts';
+import { recordWarnings } from '../../support/warnings.ts';
+import { ELECTION, Job, PoolSim, VOTERS } from '../pool-sim.ts';
 
 test('one of three members leads, and does its work with the fencing token', async () => {
   const sim = new PoolSim();

@@ -1,7 +1,7 @@
 /** The signal `lost` of work in a pool, for an election and for a shard. */
 import { describe, expect, test } from 'vitest';
-import type { Leadership } from '../../../src/pool/index.js';
-import { PoolSim } from '../pool-sim.js';
+import type { Leadership } from '../../../src/pool/index.ts';
+import { PoolSim } from '../pool-sim.ts';
 
 describe.each([['report'], [{ shards: 1 }]])('work for %j', (what) => {
   async function start() {

@@ -1,12 +1,12 @@
-/** Named shards, `leaderOf` and draining, on simulated voters. test/pool/buckets/jetstream/routing.test.ts covers JetStream. */
+/** Named shards, `leaderOf` and draining, on simulated voters. test/pool/buckets/jetstream/routing.live.full.test.ts covers JetStream. */
 import { describe, expect, test } from 'vitest';
-import { type LeaderChange, Pool, type PoolOptions } from '../../../src/pool/index.js';
-import { decodePoolMessage, encodePoolMessage } from '../../../src/pool/wire/codec.js';
-import { NodeClock } from '../../../src/testing/clock/node-clock.js';
-import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import type { ChannelDriver } from '../../../src/transport/channel-driver.js';
-import { ELECTION, PoolSim, VOTERS } from '../pool-sim.js';
-import { Tenants } from './tenants.js';
+import { type LeaderChange, Pool, type PoolOptions } from '../../../src/pool/index.ts';
+import { decodePoolMessage, encodePoolMessage } from '../../../src/pool/wire/codec.ts';
+import { NodeClock } from '../../../src/testing/clock/node-clock.ts';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
+import type { ChannelDriver } from '../../../src/transport/channel-driver.ts';
+import { ELECTION, PoolSim, VOTERS } from '../pool-sim.ts';
+import { Tenants } from './tenants.ts';
 
 const NAMES = ['17', 'acme', 'globex', 'initech'];
 type Message = ReturnType<typeof decodePoolMessage>;

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { givenShardName, storedShardName } from '../../../src/pool/core/shard-names.js';
-import { PoolSim } from '../pool-sim.js';
+import { givenShardName, storedShardName } from '../../../src/pool/core/shard-names.ts';
+import { PoolSim } from '../pool-sim.ts';
 
 const idle = () => undefined;
 

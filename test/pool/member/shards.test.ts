@@ -1,8 +1,8 @@
 /** `lead({ shards })` runs the work once for each shard that a copy leads (rule P12, fair share). */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { ShardWork } from '../../../src/pool/index.js';
-import { WorkRegistry } from '../../../src/pool/member/election-work.js';
-import { PoolSim, type SimulatedMember } from '../pool-sim.js';
+import type { ShardWork } from '../../../src/pool/index.ts';
+import { WorkRegistry } from '../../../src/pool/member/election-work.ts';
+import { PoolSim, type SimulatedMember } from '../pool-sim.ts';
 
 const SHARDS = { shards: 30 };
 

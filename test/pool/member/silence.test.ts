@@ -1,8 +1,8 @@
 /** `VOTERS_SILENT` is reported when too few voters answer, and only then, however rarely a member sends frames. */
 import { expect, test } from 'vitest';
-import { NodeClock } from '../../../src/testing/clock/node-clock.js';
-import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { PoolSim, VOTERS } from '../pool-sim.js';
+import { NodeClock } from '../../../src/testing/clock/node-clock.ts';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
+import { PoolSim, VOTERS } from '../pool-sim.ts';
 
 /** Like a real clock, this one never gives the same reading twice. */
 class TickingClock extends NodeClock {

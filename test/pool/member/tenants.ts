@@ -1,4 +1,4 @@
-import type { NamedShardWork, Pool } from '../../../src/pool/index.js';
+import type { NamedShardWork, Pool } from '../../../src/pool/index.ts';
 
 /** Records the work of several members on named shards. */
 export class Tenants {

@@ -1,11 +1,11 @@
-// Pool.trigger on simulated voters, with lost messages. test/cli/live/trigger.test.ts has the real servers.
+// Pool.trigger on simulated voters, with lost messages. test/cli/live/trigger.live.full.test.ts has the real servers.
 import { expect, test } from 'vitest';
-import { decodePoolMessage, encodePoolMessage } from '../../../src/pool/wire/codec.js';
-import { NodeClock } from '../../../src/testing/clock/node-clock.js';
-import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import type { ChannelDriver } from '../../../src/transport/channel-driver.js';
-import { every, MemoryStore } from '../../schedule/stage.js';
-import { Job, PoolSim } from '../pool-sim.js';
+import { decodePoolMessage, encodePoolMessage } from '../../../src/pool/wire/codec.ts';
+import { NodeClock } from '../../../src/testing/clock/node-clock.ts';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
+import type { ChannelDriver } from '../../../src/transport/channel-driver.ts';
+import { every, MemoryStore } from '../../schedule/stage.ts';
+import { Job, PoolSim } from '../pool-sim.ts';
 
 type Message = ReturnType<typeof decodePoolMessage>;
 /** Changes a member's outgoing message, or drops it. */

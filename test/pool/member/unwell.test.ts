@@ -1,11 +1,11 @@
 // Rules P15 and J15, unwell members: whole pools in simulated time, each story also without the rule that it needs.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { GroupLedger } from '../../../src/pool/core/balance/group-ledger.js';
-import { Fitness } from '../../../src/pool/core/fitness.js';
-import { BucketElections } from '../../../src/pool/core/jetstream/bucket-elections.js';
-import { Elections } from '../../../src/pool/core/voter/elections.js';
-import { Service } from '../../verification/simulation/balance/service.js';
-import { ELECTION, PoolSim } from '../pool-sim.js';
+import { GroupLedger } from '../../../src/pool/core/balance/group-ledger.ts';
+import { Fitness } from '../../../src/pool/core/fitness.ts';
+import { BucketElections } from '../../../src/pool/core/jetstream/bucket-elections.ts';
+import { Elections } from '../../../src/pool/core/voter/elections.ts';
+import { Service } from '../../verification/simulation/balance/service.ts';
+import { ELECTION, PoolSim } from '../pool-sim.ts';
 
 const CUT = Number.POSITIVE_INFINITY;
 afterEach(() => void vi.restoreAllMocks());

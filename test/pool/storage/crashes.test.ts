@@ -3,12 +3,12 @@
  * simulated, so that every step of every write is tried, and a power cut takes everything that was not synced.
  */
 import { describe, expect, test } from 'vitest';
-import type { JournalRecord } from '../../../src/pool/core/voter/journal.js';
-import { JournalFile } from '../../../src/pool/storage/directory-journal.js';
-import { readBatches } from '../../../src/storage/wal/batch-file.js';
-import { SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
-import { seededRng } from '../../../src/testing/random.js';
-import { header, remembered, vote } from './scenes.js';
+import type { JournalRecord } from '../../../src/pool/core/voter/journal.ts';
+import { JournalFile } from '../../../src/pool/storage/directory-journal.ts';
+import { readBatches } from '../../../src/storage/wal/batch-file.ts';
+import { SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.ts';
+import { seededRng } from '../../../src/testing/random.ts';
+import { header, remembered, vote } from './scenes.ts';
 
 /** There is room for two small writes. Of five writes, one makes a new file. */
 const ROOM = { path: '/journal', create: () => header, roomBytes: 8_192 };

@@ -1,11 +1,9 @@
-// Writes vote after vote into a journal, until it is killed: node flooding-voter.mjs <directory of compiled src> <directory>
+// Writes vote after vote into a journal, until it is killed: node flooding-voter.mjs <directory>
 // Says { "read": term } when it has started, then { "written": term } after each write.
 import { writeSync } from 'node:fs';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { DirectoryJournal } from '../../../src/pool/storage/directory-journal.ts';
 
-const [compiled, directory] = process.argv.slice(2);
-const { DirectoryJournal } = await import(pathToFileURL(join(compiled, 'pool/storage/directory-journal.js')).href);
+const [directory] = process.argv.slice(2);
 
 // Synchronous: what was said before a SIGKILL has been said.
 const say = (what) => writeSync(1, `${JSON.stringify(what)}\n`);

@@ -2,13 +2,13 @@
 import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { GraftError } from '../../../src/base/errors.js';
-import type { JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.js';
-import { DirectoryJournal } from '../../../src/pool/storage/directory-journal.js';
-import type { LogFileSystem } from '../../../src/storage/files/file-system.js';
-import { devFull, fullDisk, procInstead, readOnlyDisk } from '../../storage/faulty-disk.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { header, remembered, vote } from './scenes.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import type { JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.ts';
+import { DirectoryJournal } from '../../../src/pool/storage/directory-journal.ts';
+import type { LogFileSystem } from '../../../src/storage/files/file-system.ts';
+import { devFull, fullDisk, procInstead, readOnlyDisk } from '../../storage/faulty-disk.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { header, remembered, vote } from './scenes.ts';
 
 interface Opened {
   readonly journal: DirectoryJournal;
@@ -43,7 +43,7 @@ async function openIn(directory: string, fs?: LogFileSystem): Promise<Opened> {
 }
 
 async function voterDirectory(): Promise<string> {
-  return join(await scratchDirectory(), 'v1');
+  return join(scratchDirectory(), 'v1');
 }
 
 test('a voter finds everything that it has written, after any number of starts, in a directory that was made for it', async () => {
@@ -109,7 +109,7 @@ describe('a start is refused, and changes nothing,', () => {
   });
 
   test('where the directory above is missing', async () => {
-    const directory = join(await scratchDirectory(), 'absent', 'v1');
+    const directory = join(scratchDirectory(), 'absent', 'v1');
     await expect(openIn(directory)).rejects.toMatchObject({
       code: 'LOG_READ_FAILED',
       message: expect.stringContaining(`the journal in ${directory} could not be opened: ENOENT`),

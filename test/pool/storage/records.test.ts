@@ -1,9 +1,9 @@
 /** A voter reads exactly what it has written (rule P2, memory). */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodeRecords, encodeRecords } from '../../../src/pool/storage/records.js';
-import { arbitraryRecords } from '../wire/arbitrary-messages.js';
-import { header } from './scenes.js';
+import { decodeRecords, encodeRecords } from '../../../src/pool/storage/records.ts';
+import { arbitraryRecords } from '../wire/arbitrary-messages.ts';
+import { header } from './scenes.ts';
 
 test('any records, with or without a header', async () => {
   await fc.assert(

@@ -1,5 +1,5 @@
-import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.js';
-import type { JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.js';
+import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.ts';
+import type { JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.ts';
 
 export const header = { id: 281_474_976_710_655, createdMs: 1_797_552_000_000 };
 

@@ -1,8 +1,8 @@
 /** Rule P14, clones: two processes with copies of one directory. */
 import { expect, test } from 'vitest';
-import { MemoryJournal } from '../../../src/pool/index.js';
-import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.js';
-import { ELECTION, PoolSim, VOTERS } from '../pool-sim.js';
+import { MemoryJournal } from '../../../src/pool/index.ts';
+import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
+import { ELECTION, PoolSim, VOTERS } from '../pool-sim.ts';
 
 /** Opens the channel under another network address, so that the links of the two clones can be cut separately. */
 function addressedAs(sim, id) {

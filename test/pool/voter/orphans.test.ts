@@ -1,11 +1,11 @@
 // What voters report about work without a candidate, in simulated time.
 import { expect, test } from 'vitest';
-import { overviewOf } from '../../../src/pool/client/pool-overview.js';
-import { ORPHANED_FOR_MS } from '../../../src/pool/core/orphans.js';
-import { OrphanTracker } from '../../../src/pool/voter/orphan-tracker.js';
-import { ReportBuilder } from '../../../src/pool/voter/reports.js';
-import { rounds } from '../../support/rounds.js';
-import { ELECTION, PoolSim } from '../pool-sim.js';
+import { overviewOf } from '../../../src/pool/client/pool-overview.ts';
+import { ORPHANED_FOR_MS } from '../../../src/pool/core/orphans.ts';
+import { OrphanTracker } from '../../../src/pool/voter/orphan-tracker.ts';
+import { ReportBuilder } from '../../../src/pool/voter/reports.ts';
+import { rounds } from '../../support/rounds.ts';
+import { ELECTION, PoolSim } from '../pool-sim.ts';
 
 async function orphanedIn(sim: PoolSim) {
   await sim.clock.advance(3_000);

@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
-import { isNodeId, type NodeId } from '../../../src/base/names.js';
-import { isElectionName, isPoolName } from '../../../src/pool/core/ids.js';
-import type { PoolMessage } from '../../../src/pool/core/messages.js';
-import { MAX_SHARDS } from '../../../src/pool/core/shards.js';
-import type { JournalRecord } from '../../../src/pool/core/voter/journal.js';
-import type { ControlMessage } from '../../../src/pool/wire/codec.js';
-import { CLAIM_KINDS, STANCE_KINDS, VOTER_MEMBERSHIPS } from '../../../src/pool/wire/pool.pb.js';
+import { isNodeId, type NodeId } from '../../../src/base/names.ts';
+import { isElectionName, isPoolName } from '../../../src/pool/core/ids.ts';
+import type { PoolMessage } from '../../../src/pool/core/messages.ts';
+import { MAX_SHARDS } from '../../../src/pool/core/shards.ts';
+import type { JournalRecord } from '../../../src/pool/core/voter/journal.ts';
+import type { ControlMessage } from '../../../src/pool/wire/codec.ts';
+import { CLAIM_KINDS, STANCE_KINDS, VOTER_MEMBERSHIPS } from '../../../src/pool/wire/pool.pb.ts';
 
 const count = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
 const number = fc.oneof(fc.constant(0), count);

@@ -1,6 +1,6 @@
 // Members of different releases share a bucket, so a stricter reader would make them disagree about its contents.
 import { expect, test } from 'vitest';
-import { decodeIdentity, decodeSessionRecord } from '../../../src/pool/wire/bucket-json.js';
+import { decodeIdentity, decodeSessionRecord } from '../../../src/pool/wire/bucket-json.ts';
 
 test('a session stays valid if its metadata is not UTF-8', () => {
   const record = { member: 'a', renewal: 2, confirmed: 1, promiseMs: 3_000, isOver: false };

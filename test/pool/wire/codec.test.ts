@@ -4,15 +4,15 @@ import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import { type StaticType, staticProtobufjs } from '../../../scripts/build/static-protobufjs.mjs';
-import { GraftError } from '../../../src/base/errors.js';
-import { parseNodeId } from '../../../src/base/names.js';
-import { parseElectionName } from '../../../src/pool/core/ids.js';
-import { type Frame, MAX_CLAIMS } from '../../../src/pool/core/messages.js';
-import { MAX_SHARD_NAME_LENGTH } from '../../../src/pool/core/shard-names.js';
-import { MAX_GROUPS, MAX_REFUSED, MAX_SHARD_NAMES, MAX_SHARDS } from '../../../src/pool/core/shards.js';
-import { decodePoolMessage, encodePoolMessage, MAX_POOL_PAYLOAD_BYTES } from '../../../src/pool/wire/codec.js';
-import { CLAIM_KINDS, STANCE_KINDS } from '../../../src/pool/wire/pool.pb.js';
-import { arbitraryPoolMessages } from './arbitrary-messages.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { parseElectionName } from '../../../src/pool/core/ids.ts';
+import { type Frame, MAX_CLAIMS } from '../../../src/pool/core/messages.ts';
+import { MAX_SHARD_NAME_LENGTH } from '../../../src/pool/core/shard-names.ts';
+import { MAX_GROUPS, MAX_REFUSED, MAX_SHARD_NAMES, MAX_SHARDS } from '../../../src/pool/core/shards.ts';
+import { decodePoolMessage, encodePoolMessage, MAX_POOL_PAYLOAD_BYTES } from '../../../src/pool/wire/codec.ts';
+import { CLAIM_KINDS, STANCE_KINDS } from '../../../src/pool/wire/pool.pb.ts';
+import { arbitraryPoolMessages } from './arbitrary-messages.ts';
 
 const { PoolMessage } = await staticProtobufjs('pool');
 

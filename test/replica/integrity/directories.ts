@@ -1,11 +1,11 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { GraftError } from '../../../src/base/errors.js';
-import { Replica } from '../../../src/replica/index.js';
-import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.js';
-import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';
-import { Tally } from '../../verification/replica-worlds/simulated-replicas.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import { Replica } from '../../../src/replica/index.ts';
+import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.ts';
+import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.ts';
+import { Tally } from '../../verification/replica-worlds/simulated-replicas.ts';
 
 export interface Member {
   readonly replica: Replica<string, number, Tally>;

@@ -4,15 +4,15 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test, vi } from 'vitest';
-import { Replica } from '../../../src/replica/index.js';
-import { ReplicaLog } from '../../../src/replica/log/replica-log.js';
-import { Reads } from '../../../src/replica/requests/reads.js';
-import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
-import { Hosts } from '../../host/hosts.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { recordWarnings } from '../../support/warnings.js';
-import { Tally } from '../../verification/replica-worlds/simulated-replicas.js';
-import { type Host, RecoveryWorld } from '../recovery/recovery-world.js';
+import { Replica } from '../../../src/replica/index.ts';
+import { ReplicaLog } from '../../../src/replica/log/replica-log.ts';
+import { Reads } from '../../../src/replica/requests/reads.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.ts';
+import { Hosts } from '../../host/hosts.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { recordWarnings } from '../../support/warnings.ts';
+import { Tally } from '../../verification/replica-worlds/simulated-replicas.ts';
+import { type Host, RecoveryWorld } from '../recovery/recovery-world.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -183,7 +183,7 @@ test('a diverged group stays closed after its host restarts, until it is refille
 });
 
 test('the verdict in a stored directory is read and checked', async () => {
-  const root = await scratchDirectory();
+  const root = scratchDirectory();
   const archive = fileURLToPath(new URL('../../fixtures/stored-quarantine-1/c.tar.gz', import.meta.url));
   execFileSync('tar', ['-xzf', archive, '--no-same-owner', '-C', root]);
   const start = (code) =>

@@ -1,9 +1,9 @@
 // Rule 51, disk space: entries are not given up for a snapshot that has become corrupt.
 import { afterEach, expect, test, vi } from 'vitest';
-import { ReplicaLog } from '../../../src/replica/log/replica-log.js';
-import { SegmentedLog } from '../../../src/replica/storage/segmented-log.js';
-import { SmallDisk } from '../../storage/small-disk.js';
-import { Cluster } from '../members/cluster.js';
+import { ReplicaLog } from '../../../src/replica/log/replica-log.ts';
+import { SegmentedLog } from '../../../src/replica/storage/segmented-log.ts';
+import { SmallDisk } from '../../storage/small-disk.ts';
+import { Cluster } from '../members/cluster.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,7 +1,7 @@
 // Planned changes of members, through the public API (docs/internals/replication.md, rules 33 to 44). The names in brackets
 // are the scenarios of etcd-io/raft and hashicorp/raft that a test restates.
 import { describe, expect, test } from 'vitest';
-import { Cluster, codeOf, isLog, type Member } from './cluster.js';
+import { Cluster, codeOf, isLog, type Member } from './cluster.ts';
 
 /** Writes through `by` without a pause. The result stops that, and returns the outcomes. */
 function keepWriting(cluster: Cluster, by: Member): () => Promise<readonly string[]> {

@@ -1,16 +1,16 @@
-import type { GraftError } from '../../../src/base/errors.js';
-import type { Message } from '../../../src/base/messages.js';
-import { type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import type { DriverContext, DriverPeer } from '../../../src/election/rpc-driver.js';
-import { decodeFrame, encodeFrame } from '../../../src/election/wire/codec.js';
-import type { ReplicaMessage } from '../../../src/replica/core/replication/messages.js';
-import { type MapOptions, ReplicatedMap, type ReplicationOptions } from '../../../src/replica/index.js';
-import { decodeReplicaMessage } from '../../../src/replica/wire/codec.js';
-import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { NodeClock, seededRng } from '../../../src/testing/index.js';
-import type { ChannelContext } from '../../../src/transport/channel-driver.js';
-import type { PeerReceiver } from '../../../src/transport/peer-channel-driver.js';
-import { StoryWorld } from '../../verification/simulation/story-world.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import type { Message } from '../../../src/base/messages.ts';
+import { type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import type { DriverContext, DriverPeer } from '../../../src/election/rpc-driver.ts';
+import { decodeFrame, encodeFrame } from '../../../src/election/wire/codec.ts';
+import type { ReplicaMessage } from '../../../src/replica/core/replication/messages.ts';
+import { type MapOptions, ReplicatedMap, type ReplicationOptions } from '../../../src/replica/index.ts';
+import { decodeReplicaMessage } from '../../../src/replica/wire/codec.ts';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.ts';
+import { NodeClock, seededRng } from '../../../src/testing/index.ts';
+import type { ChannelContext } from '../../../src/transport/channel-driver.ts';
+import type { PeerReceiver } from '../../../src/transport/peer-channel-driver.ts';
+import { StoryWorld } from '../../verification/simulation/story-world.ts';
 
 export interface Flight {
   readonly from: Member;

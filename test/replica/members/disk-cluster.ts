@@ -1,7 +1,7 @@
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { seededRng } from '../../../src/testing/index.js';
-import { Cluster, type StartOptions } from './cluster.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.ts';
+import { seededRng } from '../../../src/testing/index.ts';
+import { Cluster, type StartOptions } from './cluster.ts';
 
 /** A cluster whose disks a test can break and repair, by id. */
 export class DiskCluster extends Cluster {

@@ -1,8 +1,8 @@
 // Rule 37, joining: with a long heartbeat interval, a change of members does not wait for the regular heartbeats.
 import { expect, test } from 'vitest';
-import { MemberChanges } from '../../../src/replica/core/raft/member-changes.js';
-import { mutate } from '../persistent/ledger.js';
-import { Cluster } from './cluster.js';
+import { MemberChanges } from '../../../src/replica/core/raft/member-changes.ts';
+import { mutate } from '../persistent/ledger.ts';
+import { Cluster } from './cluster.ts';
 
 const timings = { heartbeatIntervalMs: 1_000, electionTimeoutMinMs: 4_000, electionTimeoutMaxMs: 5_000 };
 

@@ -1,7 +1,7 @@
 // Changes of members under faults (docs/internals/hazards.md). mutants.long.test.ts has further hazards.
 // The names in brackets are the scenarios of etcd-io/raft and hashicorp/raft that a test restates.
 import { describe, expect, test } from 'vitest';
-import { Cluster, codeOf, type Flight, isLog, type Member } from './cluster.js';
+import { Cluster, codeOf, type Flight, isLog, type Member } from './cluster.ts';
 
 /** Commits enough for the leader to compact everything that a member lacks now. */
 async function compact(cluster: Cluster): Promise<void> {

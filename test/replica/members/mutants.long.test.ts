@@ -1,18 +1,18 @@
 // Each story is a fixed schedule in which one condition of rules 33 to 45 prevents a harm. It runs twice: with the real
 // code, where nothing bad happens, and with a mutant that lacks the condition, where the harm is seen.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { FollowerRole } from '../../../src/election/core/follower-role.js';
-import { LeaderRole } from '../../../src/election/core/leader-role.js';
-import { SenderCheck } from '../../../src/election/core/sender-check.js';
-import { VoterState } from '../../../src/election/core/voter-state.js';
-import { Configuration } from '../../../src/replica/core/membership/configuration.js';
-import { Admission } from '../../../src/replica/core/raft/admission.js';
-import { MemberChanges } from '../../../src/replica/core/raft/member-changes.js';
-import { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import { WriteProbe } from '../../../src/replica/core/raft/write-probe.js';
-import { ConfigurationExchange } from '../../../src/replica/core/replication/configuration-exchange.js';
-import { EntrySender } from '../../../src/replica/core/replication/entry-sender.js';
-import { Cluster, codeOf, type Flight, isHello, isLog, type Member } from './cluster.js';
+import { FollowerRole } from '../../../src/election/core/follower-role.ts';
+import { LeaderRole } from '../../../src/election/core/leader-role.ts';
+import { SenderCheck } from '../../../src/election/core/sender-check.ts';
+import { VoterState } from '../../../src/election/core/voter-state.ts';
+import { Configuration } from '../../../src/replica/core/membership/configuration.ts';
+import { Admission } from '../../../src/replica/core/raft/admission.ts';
+import { MemberChanges } from '../../../src/replica/core/raft/member-changes.ts';
+import { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import { WriteProbe } from '../../../src/replica/core/raft/write-probe.ts';
+import { ConfigurationExchange } from '../../../src/replica/core/replication/configuration-exchange.ts';
+import { EntrySender } from '../../../src/replica/core/replication/entry-sender.ts';
+import { Cluster, codeOf, type Flight, isHello, isLog, type Member } from './cluster.ts';
 
 interface Story {
   readonly mutant: string;

@@ -1,10 +1,10 @@
 // Rule 37, joining, and rule 38, a lost disk: a member that stores the log but cannot apply it gets no vote.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { MemberChanges } from '../../../src/replica/core/raft/member-changes.js';
-import { WriteProbe } from '../../../src/replica/core/raft/write-probe.js';
-import { EntrySender } from '../../../src/replica/core/replication/entry-sender.js';
-import { ReplicatedState } from '../../../src/replica/machine/replicated-state.js';
-import { Cluster, isLog, type Member } from './cluster.js';
+import { MemberChanges } from '../../../src/replica/core/raft/member-changes.ts';
+import { WriteProbe } from '../../../src/replica/core/raft/write-probe.ts';
+import { EntrySender } from '../../../src/replica/core/replication/entry-sender.ts';
+import { ReplicatedState } from '../../../src/replica/machine/replicated-state.ts';
+import { Cluster, isLog, type Member } from './cluster.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ReplicatedMap } from '../../../src/replica/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
-import { storedReplacement } from './stored-replacement.js';
+import { ReplicatedMap } from '../../../src/replica/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.ts';
+import { storedReplacement } from './stored-replacement.ts';
 
 const FIXTURES = fileURLToPath(new URL('../../fixtures/stored-format-2', import.meta.url));
 const { cluster, clusterId, term, lastIndex, members, values } = JSON.parse(

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
-import { ReplicatedMap } from '../../../src/replica/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
+import { ReplicatedMap } from '../../../src/replica/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.ts';
 
 const ARCHIVE = fileURLToPath(new URL('../../fixtures/stored-former-members/map.tar.gz', import.meta.url));
 

@@ -1,8 +1,8 @@
 // Replicas whose timings differ, or change at a restart (rules 7, 8 and 35).
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { MemberChanges } from '../../../src/replica/core/raft/member-changes.js';
-import { SegmentedLog } from '../../../src/replica/storage/segmented-log.js';
-import { Cluster } from './cluster.js';
+import { MemberChanges } from '../../../src/replica/core/raft/member-changes.ts';
+import { SegmentedLog } from '../../../src/replica/storage/segmented-log.ts';
+import { Cluster } from './cluster.ts';
 
 const SHORT = { timings: 'default' } as const;
 const LONG = { timings: 'relaxed' } as const;

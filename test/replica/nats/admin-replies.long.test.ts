@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { beforeAll, expect, test } from 'vitest';
 import { builtRelease } from '../../../scripts/build/built-release.mjs';
-import { watchedBackup } from './admin-stage.js';
+import { watchedBackup } from './admin-stage.ts';
 
 let release: object;
 beforeAll(() => {

@@ -2,11 +2,11 @@ import { buffer } from 'node:stream/consumers';
 import { connect } from 'nats';
 import { onTestFinished } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { ClusterClient } from '../../../src/client/index.js';
-import { ReplicatedMap } from '../../../src/replica/index.js';
-import { NatsInquirer, NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { QUICK } from '../../cli/backup/stage.js';
-import { scratchDirectory } from '../../storage/scratch.js';
+import { ClusterClient } from '../../../src/client/index.ts';
+import { ReplicatedMap } from '../../../src/replica/index.ts';
+import { NatsInquirer, NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { QUICK } from '../../cli/backup/stage.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
 
 const VALUE = 'a-value-for-clients-only';
 const subjects = (...tails: string[]) => tails.map((tail) => `graft.orders.${tail}`);
@@ -46,7 +46,7 @@ export async function watchedBackup({
       id: 'a',
       cluster: { name: 'orders', voters: ['a'] },
       initialClusterState: 'new',
-      directory: await scratchDirectory(),
+      directory: scratchDirectory(),
     },
     rpc: new node.NatsRpcDriver(login(nodeUser), { allowAdmin: true }),
     handler: { asyncError: ({ code }) => /MALFORMED|DRIVER/.test(code) && errors.push(code) },

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { GraftError } from '../../../src/base/errors.js';
-import { type CommandCodec, Replica, type StateMachine } from '../../../src/replica/index.js';
-import { type NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { isMachineDelay } from '../../support/machine-delays.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import { type CommandCodec, Replica, type StateMachine } from '../../../src/replica/index.ts';
+import { type NatsLink, NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { isMachineDelay } from '../../support/machine-delays.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
 
 /** Remembers the bytes that it was given. */
 class Bytes implements StateMachine<Uint8Array, number> {
@@ -51,7 +51,7 @@ export class Replicas {
   }
 
   static async prepare(name: string): Promise<Replicas> {
-    return new Replicas(name, await scratchDirectory());
+    return new Replicas(name, scratchDirectory());
   }
 
   /** Starts all of them, on one server. */

@@ -1,16 +1,16 @@
 // Replicas with persistent state machines, on the simulated clock and disk (rule 52, persistent machines).
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, test } from 'vitest';
-import { forceNewCluster, restoreSnapshot } from '../../../src/replica/index.js';
-import { Database } from '../../../src/replica/machine/persistent/database.js';
-import { DatabasePersistence } from '../../../src/replica/machine/persistent/database-persistence.js';
-import { DatabaseView } from '../../../src/replica/machine/persistent/database-view.js';
-import { decodeBookmark, encodeBookmark } from '../../../src/replica/wire/persistent-formats.js';
-import { timePassed } from '../../../src/runtime/timeouts.js';
-import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { seededRng } from '../../../src/testing/index.js';
-import { Cluster, codeOf } from '../members/cluster.js';
-import { diskFull, inMemory, Ledger, mutate, memberWith as on } from './ledger.js';
+import { forceNewCluster, restoreSnapshot } from '../../../src/replica/index.ts';
+import { Database } from '../../../src/replica/machine/persistent/database.ts';
+import { DatabasePersistence } from '../../../src/replica/machine/persistent/database-persistence.ts';
+import { DatabaseView } from '../../../src/replica/machine/persistent/database-view.ts';
+import { decodeBookmark, encodeBookmark } from '../../../src/replica/wire/persistent-formats.ts';
+import { timePassed } from '../../../src/runtime/timeouts.ts';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.ts';
+import { seededRng } from '../../../src/testing/index.ts';
+import { Cluster, codeOf } from '../members/cluster.ts';
+import { diskFull, inMemory, Ledger, mutate, memberWith as on } from './ledger.ts';
 
 const ledgerOf = ({ options: { machine } }) => machine.ledger ?? machine;
 const emptyLog = () => new SimulatedLogStorage({ owner: { cluster: 'map', id: 'a' }, rng: seededRng(99) });

@@ -1,14 +1,14 @@
 // The replica's own state after a crash at every commit, inside entries too (rule 52, persistent machines).
 import { expect, test } from 'vitest';
-import { listOf } from '../../../src/replica/core/membership/roster.js';
-import { ApplyQueue } from '../../../src/replica/machine/apply-queue.js';
-import { jsonCodec } from '../../../src/replica/machine/json-codec.js';
-import { DatabasePersistence } from '../../../src/replica/machine/persistent/database-persistence.js';
-import { PersistentState } from '../../../src/replica/machine/persistent/persistent-state.js';
-import { ReplicatedState } from '../../../src/replica/machine/replicated-state.js';
-import { encodeState } from '../../../src/replica/machine/state-stream.js';
-import { decodeStateHeader, encodeCommandBatches, encodeMachineVersion } from '../../../src/replica/wire/codec.js';
-import { DatabaseFile, diskFull, inMemory, Ledger, mutate } from './ledger.js';
+import { listOf } from '../../../src/replica/core/membership/roster.ts';
+import { ApplyQueue } from '../../../src/replica/machine/apply-queue.ts';
+import { jsonCodec } from '../../../src/replica/machine/json-codec.ts';
+import { DatabasePersistence } from '../../../src/replica/machine/persistent/database-persistence.ts';
+import { PersistentState } from '../../../src/replica/machine/persistent/persistent-state.ts';
+import { ReplicatedState } from '../../../src/replica/machine/replicated-state.ts';
+import { encodeState } from '../../../src/replica/machine/state-stream.ts';
+import { decodeStateHeader, encodeCommandBatches, encodeMachineVersion } from '../../../src/replica/wire/codec.ts';
+import { DatabaseFile, diskFull, inMemory, Ledger, mutate } from './ledger.ts';
 
 const codec = jsonCodec<string>();
 const batch = (serial: number, timeMs: number, words: string, resets = false) => {

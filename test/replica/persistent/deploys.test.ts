@@ -1,13 +1,13 @@
 // How a replica keeps old commands from the next release's execute(), with a ledger in place of SQLite, on the simulated clock.
 import { expect, test, vi } from 'vitest';
-import { Replicator } from '../../../src/replica/core/replication/replicator.js';
-import { Replica } from '../../../src/replica/index.js';
-import { manageDatabase } from '../../../src/replica/machine/persistent/managed-database.js';
-import { ReplicaShell } from '../../../src/replica/replica-shell.js';
-import { MigrationTrim } from '../../../src/replica/snapshots/migration-trim.js';
-import { Hosts } from '../../host/hosts.js';
-import { Cluster } from '../members/cluster.js';
-import { diskFull, fileIn, Ledger, memberWith, mutate } from './ledger.js';
+import { Replicator } from '../../../src/replica/core/replication/replicator.ts';
+import { Replica } from '../../../src/replica/index.ts';
+import { manageDatabase } from '../../../src/replica/machine/persistent/managed-database.ts';
+import { ReplicaShell } from '../../../src/replica/replica-shell.ts';
+import { MigrationTrim } from '../../../src/replica/snapshots/migration-trim.ts';
+import { Hosts } from '../../host/hosts.ts';
+import { Cluster } from '../members/cluster.ts';
+import { diskFull, fileIn, Ledger, memberWith, mutate } from './ledger.ts';
 
 /** The machine of a release with this many migrations. `applied` has the commands that have run through its code. */
 function release(count: number, file = undefined, hasOwnCommands = true) {

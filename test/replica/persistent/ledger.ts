@@ -1,5 +1,5 @@
 import { onTestFinished, vi } from 'vitest';
-import { PersistentStateMachine, Replica } from '../../../src/replica/index.js';
+import { PersistentStateMachine, Replica } from '../../../src/replica/index.ts';
 
 /** The file of a simulated database: its states since the last sync, of which a power cut leaves the first. */
 export class DatabaseFile {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { Replica } from '../../../src/replica/index.js';
-import { Ledger } from './ledger.js';
-import { storedLedger } from './stored-ledger.js';
+import { Replica } from '../../../src/replica/index.ts';
+import { Ledger } from './ledger.ts';
+import { storedLedger } from './stored-ledger.ts';
 
 test('a stored checkpoint and bookmark resume, and a second start never opens the database', async () => {
   const options = await storedLedger();

@@ -1,14 +1,14 @@
 import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.js';
-import { FIXTURES } from '../../compatibility/stored-data-fixtures.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { DatabaseFile, Ledger } from './ledger.js';
+import { MemoryNetwork, MockRpcDriver } from '../../../src/testing/index.ts';
+import { FIXTURES } from '../../compatibility/stored-data-fixtures.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { DatabaseFile, Ledger } from './ledger.ts';
 
 /** Unpacks the fixture, and returns the options of its replica. */
 export async function storedLedger() {
-  const folder = await scratchDirectory();
+  const folder = scratchDirectory();
   execFileSync('tar', ['-xzf', join(FIXTURES, 'stored-checkpoint/ledger.tar.gz'), '-C', folder]);
   const states = [JSON.parse(await readFile(join(folder, 'database.json'), 'utf8'))];
   return {

@@ -1,8 +1,8 @@
 import { vi } from 'vitest';
-import { Replica } from '../../../src/replica/index.js';
-import { Hosts } from '../../host/hosts.js';
-import { backupOf } from '../../host/operations/scenarios.js';
-import { fileIn, inMemory, Ledger } from './ledger.js';
+import { Replica } from '../../../src/replica/index.ts';
+import { Hosts } from '../../host/hosts.ts';
+import { backupOf } from '../../host/operations/scenarios.ts';
+import { fileIn, inMemory, Ledger } from './ledger.ts';
 
 export const PATHS = {
   name: (_id, name) => name.toLowerCase(),

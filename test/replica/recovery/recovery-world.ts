@@ -1,11 +1,11 @@
-import type { GraftError } from '../../../src/base/errors.js';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { MapMachine } from '../../../src/map/map-machine.js';
-import type { MapReplica } from '../../../src/map/map-store.js';
-import { forceNewCluster, Replica, type ReplicationOptions, restoreSnapshot } from '../../../src/replica/index.js';
-import type { Passage } from '../../../src/testing/disk/simulated-disk.js';
-import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import { MapMachine } from '../../../src/map/map-machine.ts';
+import type { MapReplica } from '../../../src/map/map-store.ts';
+import { forceNewCluster, Replica, type ReplicationOptions, restoreSnapshot } from '../../../src/replica/index.ts';
+import type { Passage } from '../../../src/testing/disk/simulated-disk.ts';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.ts';
+import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../src/testing/index.ts';
 
 export const VOTERS = ['a', 'b', 'c'];
 const LIMIT_MS = 30_000;

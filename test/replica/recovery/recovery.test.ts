@@ -1,10 +1,10 @@
 // Rule 43, recovery: what a new cluster has, and that its tokens and versions rise.
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { MapMachine } from '../../../src/map/map-machine.js';
-import { restoreSnapshot, verifySnapshot } from '../../../src/replica/index.js';
-import { ReplicatedState } from '../../../src/replica/machine/replicated-state.js';
-import { variants } from '../../support/rounds.js';
-import { type Host, RecoveryWorld } from './recovery-world.js';
+import { MapMachine } from '../../../src/map/map-machine.ts';
+import { restoreSnapshot, verifySnapshot } from '../../../src/replica/index.ts';
+import { ReplicatedState } from '../../../src/replica/machine/replicated-state.ts';
+import { variants } from '../../support/rounds.ts';
+import { type Host, RecoveryWorld } from './recovery-world.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

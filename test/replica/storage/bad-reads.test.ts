@@ -1,11 +1,11 @@
 // The file is intact, but one read returns a flipped bit. Callers act on a snapshot's position and on the start of its
 // state before they have read to its end, so both have to be checked.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { SnapshotFiles } from '../../../src/replica/storage/snapshot-files.js';
-import { SnapshotFile } from '../../../src/replica/storage/snapshot-format.js';
-import { writeSnapshot } from '../../../src/replica/storage/snapshot-streams.js';
-import { SimulatedDisk } from '../../../src/testing/disk/simulated-disk.js';
-import { seededRng } from '../../../src/testing/random.js';
+import { SnapshotFiles } from '../../../src/replica/storage/snapshot-files.ts';
+import { SnapshotFile } from '../../../src/replica/storage/snapshot-format.ts';
+import { writeSnapshot } from '../../../src/replica/storage/snapshot-streams.ts';
+import { SimulatedDisk } from '../../../src/testing/disk/simulated-disk.ts';
+import { seededRng } from '../../../src/testing/random.ts';
 
 const PATH = '/0000000000000007.snapshot';
 const LAST = { term: 3, index: 7 };

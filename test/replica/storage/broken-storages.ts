@@ -1,6 +1,6 @@
-import type { LogRecord, LogSnapshot } from '../../../src/replica/core/replication/log.js';
-import type { LogPorts, SnapshotWriter, StoredLog } from '../../../src/replica/storage/log-storage.js';
-import type { StorageUnderTest } from '../../../src/testing/log-storage-suite/bench.js';
+import type { LogRecord, LogSnapshot } from '../../../src/replica/core/replication/log.ts';
+import type { LogPorts, SnapshotWriter, StoredLog } from '../../../src/replica/storage/log-storage.ts';
+import type { StorageUnderTest } from '../../../src/testing/log-storage-suite/bench.ts';
 
 /** Breaks one promise of a storage. The other calls go to the correct log. */
 type Break = (log: StoredLog, ports: LogPorts) => Partial<StoredLog>;

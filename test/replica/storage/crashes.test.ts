@@ -4,11 +4,11 @@
  * a power cut takes everything that was not synced.
  */
 import { describe, expect, test } from 'vitest';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import type { WriteStep } from '../../../src/testing/disk/simulated-disk.js';
-import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
-import { seededRng } from '../../../src/testing/random.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import type { WriteStep } from '../../../src/testing/disk/simulated-disk.ts';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.ts';
+import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.ts';
+import { seededRng } from '../../../src/testing/random.ts';
 
 const owner = { cluster: parseClusterName('owners'), id: parseNodeId('a') };
 

@@ -2,11 +2,11 @@
 import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.js';
-import { entry, hardState, LogUser, shown } from '../../../src/testing/log-storage-suite/bench.js';
-import { devFull, fullDisk, procInstead, readOnlyDisk } from '../../storage/faulty-disk.js';
-import { BLOCK, flip, killedLog, owner } from './killed-log.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.ts';
+import { entry, hardState, LogUser, shown } from '../../../src/testing/log-storage-suite/bench.ts';
+import { devFull, fullDisk, procInstead, readOnlyDisk } from '../../storage/faulty-disk.ts';
+import { BLOCK, flip, killedLog, owner } from './killed-log.ts';
 
 test('the last write of the last segment is skipped if a crash has cut it short', async () => {
   const { storage, segments } = await killedLog();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EntryPlaces } from '../../../src/replica/storage/entry-places.js';
+import { EntryPlaces } from '../../../src/replica/storage/entry-places.ts';
 
 test('the index of a shared log grows with its segments, and not with its writes', () => {
   const places = new EntryPlaces({ hardState: { term: 0, votedFor: undefined }, voters: undefined, nextIndex: 1 });

@@ -1,9 +1,9 @@
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.js';
-import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
-import { scratchDirectory } from '../../storage/scratch.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.ts';
+import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
 
 export const owner = { cluster: parseClusterName('owners'), id: parseNodeId('a') };
 /** The length of a block on the disk, and of a small write. */
@@ -15,11 +15,11 @@ export async function killedLog(): Promise<{
   storage: DirectoryLogStorage;
   segments: readonly string[];
 }> {
-  const directory = join(await scratchDirectory(), 'log');
+  const directory = join(scratchDirectory(), 'log');
   const written = new DirectoryLogStorage({ directory, owner, segmentBytes: 4 * BLOCK });
   const user = await LogUser.open(written);
   for (let index = 1; index <= 9; index++) await user.write(hardState(index), entry(index, index));
-  const copy = join(await scratchDirectory(), 'log');
+  const copy = join(scratchDirectory(), 'log');
   await mkdir(copy);
   const segments = (await readdir(directory)).filter((name) => name.endsWith('.log')).sort();
   for (const name of segments) await writeFile(join(copy, name), await readFile(join(directory, name)));

@@ -1,14 +1,14 @@
-/** Somebody takes away the segment that a log writes to (docs/internals/replication.md, section 4). */
+/** Somebody takes away the segment that a log writes to (docs/internals/storage.md#segments). */
 import { copyFile, rename, rm, truncate } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.js';
-import { segmentPath } from '../../../src/replica/storage/log-directory.js';
-import { SegmentedLog } from '../../../src/replica/storage/segmented-log.js';
-import { directFileSystem } from '../../../src/storage/files/direct-file-system.js';
-import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { BLOCK, owner } from './killed-log.js';
+import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.ts';
+import { segmentPath } from '../../../src/replica/storage/log-directory.ts';
+import { SegmentedLog } from '../../../src/replica/storage/segmented-log.ts';
+import { directFileSystem } from '../../../src/storage/files/direct-file-system.ts';
+import { entry, hardState, LogUser } from '../../../src/testing/log-storage-suite/bench.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { BLOCK, owner } from './killed-log.ts';
 
 const segmentBytes = 64 * BLOCK;
 const FAILED = { code: 'LOG_WRITE_FAILED', message: expect.stringContaining('was removed, truncated or replaced') };
@@ -22,7 +22,7 @@ const ACTS: readonly (readonly [what: string, act: (path: string) => Promise<voi
 
 /** Opens a log on the real disk, with a clock that the test sets. Its first entry is written at 0 ms. */
 async function logWithOneEntry() {
-  const directory = await scratchDirectory();
+  const directory = scratchDirectory();
   const clock = { nowMs: 0 };
   const fs = directFileSystem(process.platform);
   const start = { fs, directory, owner, segmentBytes, release: async () => undefined, nowMs: () => clock.nowMs };
@@ -48,7 +48,7 @@ test.each(ACTS)('a segment that was %s never takes a term or a vote', async (_, 
 });
 
 test('a directory goes by the clock of the machine', async () => {
-  const directory = await scratchDirectory();
+  const directory = scratchDirectory();
   const user = await LogUser.open(new DirectoryLogStorage({ directory, owner, segmentBytes }));
   onTestFinished(() => user.log.close());
   await user.write(hardState(1), entry(1, 1));

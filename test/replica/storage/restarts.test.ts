@@ -1,12 +1,12 @@
 // A start continues the last segment (docs/internals/storage.md, segments).
 import { afterEach, expect, test, vi } from 'vitest';
-import { SegmentFiles } from '../../../src/replica/storage/segment-files.js';
-import { BatchFile } from '../../../src/storage/wal/batch-file.js';
-import { openSimulatedLog, SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { entry, LogUser } from '../../../src/testing/log-storage-suite/bench.js';
-import { seededRng } from '../../../src/testing/random.js';
-import { SmallDisk } from '../../storage/small-disk.js';
-import { BLOCK, owner } from './killed-log.js';
+import { SegmentFiles } from '../../../src/replica/storage/segment-files.ts';
+import { BatchFile } from '../../../src/storage/wal/batch-file.ts';
+import { openSimulatedLog, SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.ts';
+import { entry, LogUser } from '../../../src/testing/log-storage-suite/bench.ts';
+import { seededRng } from '../../../src/testing/random.ts';
+import { SmallDisk } from '../../storage/small-disk.ts';
+import { BLOCK, owner } from './killed-log.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,15 +1,15 @@
-/** The files of old segments become new ones (docs/internals/replication.md, section 4). Crashes are in crashes.test.ts. */
+/** The files of old segments become new ones (docs/internals/storage.md#segments). Crashes are in crashes.test.ts. */
 import { crc32 } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { segmentPath } from '../../../src/replica/storage/log-directory.js';
-import { SegmentFiles } from '../../../src/replica/storage/segment-files.js';
-import { SegmentedLog } from '../../../src/replica/storage/segmented-log.js';
-import { ReusedMemory } from '../../../src/storage/files/reused-memory.js';
-import { BatchFile, encodeFirstBatch, readBatches } from '../../../src/storage/wal/batch-file.js';
-import { SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
-import { entry, LogUser, shown } from '../../../src/testing/log-storage-suite/bench.js';
-import { seededRng } from '../../../src/testing/random.js';
-import { BLOCK, owner } from './killed-log.js';
+import { segmentPath } from '../../../src/replica/storage/log-directory.ts';
+import { SegmentFiles } from '../../../src/replica/storage/segment-files.ts';
+import { SegmentedLog } from '../../../src/replica/storage/segmented-log.ts';
+import { ReusedMemory } from '../../../src/storage/files/reused-memory.ts';
+import { BatchFile, encodeFirstBatch, readBatches } from '../../../src/storage/wal/batch-file.ts';
+import { SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.ts';
+import { entry, LogUser, shown } from '../../../src/testing/log-storage-suite/bench.ts';
+import { seededRng } from '../../../src/testing/random.ts';
+import { BLOCK, owner } from './killed-log.ts';
 
 const SEGMENT_BLOCKS = 3;
 const pathOf = (number: number) => segmentPath('/', number);

@@ -1,15 +1,15 @@
 // Rule 42, backups: the file format, and retention.
 import { describe, expect, test } from 'vitest';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { SnapshotFiles } from '../../../src/replica/storage/snapshot-files.js';
-import { frameState, SnapshotFile } from '../../../src/replica/storage/snapshot-format.js';
-import { readWholeSnapshot, writeSnapshot } from '../../../src/replica/storage/snapshot-streams.js';
-import { writeSnapshotFile } from '../../../src/replica/wire/replica.pb.js';
-import { encodeBatchFile } from '../../../src/storage/wal/batch-file.js';
-import { SimulatedDisk } from '../../../src/testing/disk/simulated-disk.js';
-import { seededRng } from '../../../src/testing/random.js';
-import { WireWriter } from '../../../src/wire/protobuf.js';
-import { decodeSnapshotFile } from '../../support/snapshot-files.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import { SnapshotFiles } from '../../../src/replica/storage/snapshot-files.ts';
+import { frameState, SnapshotFile } from '../../../src/replica/storage/snapshot-format.ts';
+import { readWholeSnapshot, writeSnapshot } from '../../../src/replica/storage/snapshot-streams.ts';
+import { writeSnapshotFile } from '../../../src/replica/wire/replica.pb.ts';
+import { encodeBatchFile } from '../../../src/storage/wal/batch-file.ts';
+import { SimulatedDisk } from '../../../src/testing/disk/simulated-disk.ts';
+import { seededRng } from '../../../src/testing/random.ts';
+import { WireWriter } from '../../../src/wire/protobuf.ts';
+import { decodeSnapshotFile } from '../../support/snapshot-files.ts';
 
 const owner = { cluster: parseClusterName('owners'), id: parseNodeId('a') };
 const pathOf = (index: number): string => `/${String(index).padStart(16, '0')}.snapshot`;

@@ -1,14 +1,14 @@
 /** The contract of a replicated log's storage. Our storages keep it, and storages that break it are noticed. */
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.js';
-import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import type { StorageUnderTest } from '../../../src/testing/log-storage-suite/bench.js';
-import { describeLogStorage, STORAGE_CASES } from '../../../src/testing/log-storage-suite/cases.js';
-import { seededRng } from '../../../src/testing/random.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { BREAKS, brokenStorage } from './broken-storages.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.ts';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.ts';
+import type { StorageUnderTest } from '../../../src/testing/log-storage-suite/bench.ts';
+import { describeLogStorage, STORAGE_CASES } from '../../../src/testing/log-storage-suite/cases.ts';
+import { seededRng } from '../../../src/testing/random.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { BREAKS, brokenStorage } from './broken-storages.ts';
 
 const owner = { cluster: parseClusterName('owners'), id: parseNodeId('a') };
 
@@ -21,7 +21,7 @@ describeLogStorage({
   runner: { describe, test },
   name: 'DirectoryLogStorage',
   createStorage: async () => {
-    const directory = join(await scratchDirectory(), 'log');
+    const directory = join(scratchDirectory(), 'log');
     return { storage: new DirectoryLogStorage({ directory, owner, segmentBytes: 32_768 }) };
   },
   cutsPower: false,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { builtPackage } from '../../../scripts/build/built-package.mjs';
-import { ConsumerProject } from '../../compatibility/consumer-project.js';
+import { ConsumerProject } from '../../compatibility/consumer-project.ts';
 
 const TSC = fileURLToPath(new URL('../../../node_modules/typescript/bin/tsc', import.meta.url));
 const FLAGS = '--noEmit --strict --exactOptionalPropertyTypes --target es2025 --module nodenext --types node'.split(

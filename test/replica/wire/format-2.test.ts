@@ -1,12 +1,12 @@
 // Configurations of format 2, and the messages about members (docs/internals/replication.md, rule 45, formats).
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { listOf } from '../../../src/replica/core/membership/roster.js';
-import type { ReplicaMessage } from '../../../src/replica/core/replication/messages.js';
-import { decodeReplicaMessage, encodeReplicaMessage, toWireEntry } from '../../../src/replica/wire/codec.js';
-import { readReplicaMessage } from '../../../src/replica/wire/replica.pb.js';
-import { WireReader } from '../../../src/wire/protobuf.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { listOf } from '../../../src/replica/core/membership/roster.ts';
+import type { ReplicaMessage } from '../../../src/replica/core/replication/messages.ts';
+import { decodeReplicaMessage, encodeReplicaMessage, toWireEntry } from '../../../src/replica/wire/codec.ts';
+import { readReplicaMessage } from '../../../src/replica/wire/replica.pb.ts';
+import { WireReader } from '../../../src/wire/protobuf.ts';
 
 const [a, b, c] = [parseNodeId('a'), parseNodeId('b'), parseNodeId('c')];
 const VOTER = { id: a, storageId: 1, role: 'voter', address: 'http://a' } as const;

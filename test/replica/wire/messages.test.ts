@@ -1,17 +1,17 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { isNodeId, type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import type { CommandBatch, ReplicaMessage } from '../../../src/replica/core/replication/messages.js';
-import { openPeerChannel } from '../../../src/replica/peers/replica-channel.js';
-import { decodeWrite } from '../../../src/replica/storage/records.js';
+import { isNodeId, type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import type { CommandBatch, ReplicaMessage } from '../../../src/replica/core/replication/messages.ts';
+import { openPeerChannel } from '../../../src/replica/peers/replica-channel.ts';
+import { decodeWrite } from '../../../src/replica/storage/records.ts';
 import {
   decodeCommandBatch,
   decodeReplicaMessage,
   encodeCommandBatches,
   encodeReplicaMessage,
-} from '../../../src/replica/wire/codec.js';
-import { writeLogWrite, writeReplicaMessage } from '../../../src/replica/wire/replica.pb.js';
-import { WireWriter } from '../../../src/wire/protobuf.js';
+} from '../../../src/replica/wire/codec.ts';
+import { writeLogWrite, writeReplicaMessage } from '../../../src/replica/wire/replica.pb.ts';
+import { WireWriter } from '../../../src/wire/protobuf.ts';
 
 const count = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
 const number = fc.oneof(fc.constant(0), count);

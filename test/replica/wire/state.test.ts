@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { decodeStateHeader, encodeStateHeader } from '../../../src/replica/wire/codec.js';
-import { ChunkSplitter } from '../../../src/replica/wire/state-chunks.js';
-import { joinChunks } from '../../support/snapshot-files.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { decodeStateHeader, encodeStateHeader } from '../../../src/replica/wire/codec.ts';
+import { ChunkSplitter } from '../../../src/replica/wire/state-chunks.ts';
+import { joinChunks } from '../../support/snapshot-files.ts';
 
 /** Cuts `joined` into pieces of `pieceBytes`, and finds the chunks in them. */
 function splitChunks(joined: Uint8Array, pieceBytes = 3): readonly Uint8Array[] {

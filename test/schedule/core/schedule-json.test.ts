@@ -5,7 +5,7 @@ import {
   jsonBytes,
   parseRelayedSchedules,
   readListedSchedules,
-} from '../../../src/schedule/core/schedule-json.js';
+} from '../../../src/schedule/core/schedule-json.ts';
 
 const BARE = { name: 'report', pattern: '@daily', timezone: 'UTC' };
 

@@ -1,12 +1,12 @@
-/** Writes that go past the page cache (docs/internals/replication.md, section 4). */
+/** Writes that go past the page cache (docs/internals/storage.md#segments). */
 import { constants, write as writeToDescriptor } from 'node:fs';
 import nodeFs from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { type DirectCalls, directFileSystem } from '../../../src/storage/files/direct-file-system.js';
-import { scratchDirectory } from '../scratch.js';
+import { type DirectCalls, directFileSystem } from '../../../src/storage/files/direct-file-system.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
 
 const BLOCK = 4096;
 const [EXT4, XFS, BTRFS, NFS] = [0xef53, 0x58465342, 0x9123683e, 0x6969];
@@ -54,7 +54,7 @@ async function newFile({ type, refusesToOpen, write }: Machine) {
     },
   };
   const fs = directFileSystem('linux', calls);
-  const path = join(await scratchDirectory(), 'segment');
+  const path = join(scratchDirectory(), 'segment');
   const file = await fs.open(path, 'w');
   onTestFinished(async () => {
     await file.close();

@@ -1,13 +1,13 @@
 // A power cut during a rename can leave one file under both names. The next replacement must not write to that file.
-import { link, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { link, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { createFile, replaceFile } from '../../../src/storage/files/durable-writes.js';
-import { nodeFileSystem } from '../../../src/storage/files/node-file-system.js';
-import { SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
-import { never } from '../../../src/testing/disk/write-faults.js';
-import { seededRng } from '../../../src/testing/random.js';
+import { expect, test } from 'vitest';
+import { createFile, replaceFile } from '../../../src/storage/files/durable-writes.ts';
+import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
+import { SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.ts';
+import { never } from '../../../src/testing/disk/write-faults.ts';
+import { seededRng } from '../../../src/testing/random.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
 
 /** Replaces `/file`, and cuts the power in place of the step `cutAt`. */
 async function replaceUntil(disk: SimulatedDisk, text: string, cutAt: WriteStep): Promise<void> {
@@ -46,8 +46,7 @@ test.each(['chmod', 'write', 'sync', 'rename'] as const)(
 );
 
 test('a leftover temporary file that is a hard link of a segment is not truncated', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'graft-link-'));
-  onTestFinished(() => rm(directory, { recursive: true }));
+  const directory = scratchDirectory();
   const [segment, temporary] = [join(directory, '0000000000000004.log'), join(directory, 'segment.tmp')];
   await writeFile(segment, 'acknowledged');
   await link(segment, temporary);

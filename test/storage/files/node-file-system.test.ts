@@ -3,16 +3,16 @@ import { constants } from 'node:fs';
 import nodeFs, { readdir, readFile, readlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { parseNodeId } from '../../../src/base/names.js';
-import { FileLog } from '../../../src/election/storage/file-log.js';
-import { decodeLog } from '../../../src/election/storage/format.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { FileLog } from '../../../src/election/storage/file-log.ts';
+import { decodeLog } from '../../../src/election/storage/format.ts';
 import {
   type NodeCalls,
   type NodeFile,
   nodeFileSystem,
   type OpenNodeFile,
-} from '../../../src/storage/files/node-file-system.js';
-import { scratchDirectory } from '../scratch.js';
+} from '../../../src/storage/files/node-file-system.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
 
 const first = { term: 1, votedFor: 'a', nodeId: parseNodeId('a'), isNew: false };
 const second = { term: 2, votedFor: 'b', nodeId: parseNodeId('a'), isNew: false };
@@ -20,7 +20,7 @@ const second = { term: 2, votedFor: 'b', nodeId: parseNodeId('a'), isNew: false 
 const SYNCHRONOUS = 'write, synchronous';
 
 async function newLogPath(): Promise<string> {
-  return join(await scratchDirectory(), 'graft.log');
+  return join(scratchDirectory(), 'graft.log');
 }
 
 /** Node's own calls, with a note of each that writes over a file or syncs its data. */

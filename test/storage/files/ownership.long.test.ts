@@ -3,15 +3,15 @@ import { execFile, execSync } from 'node:child_process';
 import { chmod, chown, mkdir, readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { graft } from '../../cli/graft-process.js';
-import { entryPointsDir } from '../../support/compiled.js';
-import { unprivileged } from '../log-process.js';
-import { scratchDirectory } from '../scratch.js';
+import { graft } from '../../cli/graft-process.ts';
+import { DIST } from '../../support/built.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { unprivileged } from '../log-process.ts';
 
 const user = process.getuid() === 0 ? unprivileged : { uid: process.getuid(), gid: process.getgid() };
 
 async function service(isHost = false) {
-  const [folder, library] = [await scratchDirectory(), await entryPointsDir()];
+  const folder = scratchDirectory();
   const [directory, home] = [join(folder, "the service's"), join(folder, 'home')];
   for (const path of [directory, home]) await mkdir(path).then(() => chown(path, user.uid, user.gid));
   const run = (step: string, options = {}, wrapper: string[] = []) =>
@@ -20,7 +20,7 @@ async function service(isHost = false) {
         ...wrapper,
         process.execPath,
         join(import.meta.dirname, 'as-user.mjs'),
-        JSON.stringify({ library, step, directory, isHost, ...options }),
+        JSON.stringify({ library: DIST, step, directory, isHost, ...options }),
       ];
       execFile(command, args, (error, stdout, stderr) => resolve(error?.signal ?? (stdout.trim() || stderr)));
     });

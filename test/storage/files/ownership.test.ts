@@ -2,9 +2,9 @@
 import { chown, link, lstat, mkdir, open, readFile, rename, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { createOwned, giveAwayDirectory } from '../../../src/storage/files/ownership.js';
-import { unprivileged } from '../log-process.js';
-import { scratchDirectory } from '../scratch.js';
+import { createOwned, giveAwayDirectory } from '../../../src/storage/files/ownership.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { unprivileged } from '../log-process.ts';
 
 const self = { uid: process.getuid(), gid: process.getgid() };
 const service = self.uid === 0 ? unprivileged : self;
@@ -12,7 +12,7 @@ const service = self.uid === 0 ? unprivileged : self;
 async function asRoot() {
   const spy = vi.spyOn(process, 'geteuid').mockReturnValue(0);
   onTestFinished(() => spy.mockRestore());
-  const folder = await scratchDirectory();
+  const folder = scratchDirectory();
   const path = (name: string) => join(folder, name);
   await Promise.all([mkdir(path('data')), mkdir(path('other')), writeFile(path('precious'), 'kept')]);
   await chown(path('data'), service.uid, service.gid);

@@ -2,12 +2,13 @@
 import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { FileLog } from '../../../src/election/storage/file-log.js';
-import { withAlias } from '../../../src/storage/lock/liveness-socket.js';
-import { FileLock } from '../../../src/storage/lock/lock.js';
-import { imitatePlatform } from '../../support/platform.js';
-import { LogProcess } from '../log-process.js';
-import { directoryOfLength, scratchDirectory } from '../scratch.js';
+import { FileLog } from '../../../src/election/storage/file-log.ts';
+import { withAlias } from '../../../src/storage/lock/liveness-socket.ts';
+import { FileLock } from '../../../src/storage/lock/lock.ts';
+import { imitatePlatform } from '../../support/platform.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { LogProcess } from '../log-process.ts';
+import { directoryOfLength } from '../scratch.ts';
 
 const locked = { code: 'LOG_LOCKED' };
 
@@ -49,7 +50,7 @@ describe('on macOS, a deep folder', () => {
   });
 
   test('leaves nothing in the temporary directory, even while it is locked', async () => {
-    const [directory, temporary] = [await directoryOfLength(200), await scratchDirectory()];
+    const [directory, temporary] = [await directoryOfLength(200), scratchDirectory()];
     imitatePlatform('darwin');
     useTemporaryDirectory(temporary);
     const lock = await FileLock.acquire(join(directory, 'graft.json'));
@@ -59,7 +60,7 @@ describe('on macOS, a deep folder', () => {
 
   test.each([
     ['too long as well', () => directoryOfLength(120)],
-    ['missing', async () => join(await scratchDirectory(), 'missing')],
+    ['missing', async () => join(scratchDirectory(), 'missing')],
   ])('is locked although TMPDIR is %s', async (_what, temporary) => {
     const directory = await directoryOfLength(200);
     imitatePlatform('darwin');
@@ -69,7 +70,7 @@ describe('on macOS, a deep folder', () => {
 
   test('is reported as too long where no temporary directory can be used', async () => {
     const directory = await directoryOfLength(200);
-    const missing = join(await scratchDirectory(), 'missing');
+    const missing = join(scratchDirectory(), 'missing');
     await expect(withAlias(join(directory, 'socket'), [missing], async () => undefined)).rejects.toMatchObject({
       code: 'LOG_READ_FAILED',
       message: expect.stringMatching(`${directory} is too long.*${missing}.*shorter.*TMPDIR`),
@@ -78,7 +79,7 @@ describe('on macOS, a deep folder', () => {
 });
 
 test('on Windows, a log file is refused with the reason and the alternatives, and nothing is written', async () => {
-  const directory = await scratchDirectory();
+  const directory = scratchDirectory();
   imitatePlatform('win32');
   await expect(new FileLog(join(directory, 'graft.json')).open()).rejects.toMatchObject({
     code: 'LOG_READ_FAILED',

@@ -4,7 +4,6 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { compiledSourceDir } from '../../support/compiled.js';
 
 test('after a process has taken over the lock of a crashed one, its imports still resolve symbolic links', async () => {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'graft-linked-')));
@@ -13,7 +12,7 @@ test('after a process has taken over the lock of a crashed one, its imports stil
   writeFileSync(join(folder, 'store/client.mjs'), 'console.log(import.meta.url);');
   symlinkSync('store', join(folder, 'linked'));
   const program = `
-    import { FileLock } from ${JSON.stringify(join(await compiledSourceDir(), 'storage/lock/lock.js'))};
+    import { FileLock } from ${JSON.stringify(import.meta.resolve('../../../src/storage/lock/lock.ts'))};
     await FileLock.acquire(${JSON.stringify(join(folder, 'a.json'))});
     await import('./linked/client.mjs');
     process.kill(process.pid, 'SIGKILL');`;

@@ -3,14 +3,12 @@ import { createHash } from 'node:crypto';
 import { lstat, mkdir, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { FileLog } from '../../../src/election/storage/file-log.js';
-import { describeSelf, formatOwner } from '../../../src/storage/lock/lock-owner.js';
-import { compiledSourceDir } from '../../support/compiled.js';
-import { LogProcess } from '../log-process.js';
-import { scratchDirectory } from '../scratch.js';
+import { FileLog } from '../../../src/election/storage/file-log.ts';
+import { describeSelf, formatOwner } from '../../../src/storage/lock/lock-owner.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { LogProcess } from '../log-process.ts';
 
 const opened = { ok: { term: 0, isNew: true } };
 
@@ -21,7 +19,7 @@ interface Place {
 }
 
 async function place(): Promise<Place> {
-  const directory = await scratchDirectory();
+  const directory = scratchDirectory();
   const path = join(directory, 'graft.log');
   return { directory, path, lock: `${path}.lock` };
 }
@@ -248,7 +246,7 @@ async function startUnreaped(path: string): Promise<number> {
     console.log(process.pid);
     setInterval(() => {}, 1_000);`;
   const script = '"$0" --input-type=module -e "$@" & exec sleep 600';
-  const module = pathToFileURL(join(await compiledSourceDir(), 'election/storage/file-log.js')).href;
+  const module = import.meta.resolve('../../../src/election/storage/file-log.ts');
   const args = ['-c', script, process.execPath, program, module, path];
   const parent = new Subprocess('sh', args, { group: true });
   onTestFinished(() => parent.stop());

@@ -2,9 +2,9 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { LivenessSocket } from '../../../src/storage/lock/liveness-socket.js';
-import { describeSelf, isLocalVolume, type LockOwner, lifeOf, volumeOf } from '../../../src/storage/lock/lock-owner.js';
-import { scratchDirectory } from '../scratch.js';
+import { LivenessSocket } from '../../../src/storage/lock/liveness-socket.ts';
+import { describeSelf, isLocalVolume, type LockOwner, lifeOf, volumeOf } from '../../../src/storage/lock/lock-owner.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
 
 /** As `volumeOf` has them: a disk, and two mounts of a network share. */
 const [DISK, SHARE, SHARE_AGAIN] = ['ext', '6969:45', '6969:46'];
@@ -12,7 +12,7 @@ const here: Omit<LockOwner, 'socket' | 'volume'> = { pid: 1, host: 'here', kerne
 
 /** The liveness socket of somebody who runs, and of somebody who has ended. */
 async function signs(): Promise<{ readonly directory: string; readonly living: string; readonly ended: string }> {
-  const directory = await scratchDirectory();
+  const directory = scratchDirectory();
   const [living, ended] = [await LivenessSocket.start(directory), await LivenessSocket.start(directory)];
   await ended.stop();
   onTestFinished(() => living.stop());
@@ -55,7 +55,7 @@ describe('an owner whose liveness socket is silent', () => {
 });
 
 test('on Linux a folder of this machine is known to be on a disk, or in memory, that no other kernel has mounted', async () => {
-  const directory = await scratchDirectory();
+  const directory = scratchDirectory();
   const { volume } = await describeSelf(directory, 'own');
   await mkdir(join(directory, 'below'));
   expect(await volumeOf(join(directory, 'below'))).toBe(volume);

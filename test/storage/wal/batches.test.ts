@@ -4,7 +4,7 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { BATCH_BLOCK_BYTES, encodeBatch, encodeBatchFile, readBatches } from '../../../src/storage/wal/batch-file.js';
+import { BATCH_BLOCK_BYTES, encodeBatch, encodeBatchFile, readBatches } from '../../../src/storage/wal/batch-file.ts';
 
 const ROOM_BYTES = 11 * BATCH_BLOCK_BYTES;
 

@@ -3,9 +3,9 @@
  * is.
  */
 import { expect, test } from 'vitest';
-import type { JournalRecord } from '../../../src/pool/core/voter/journal.js';
-import { GroupCommit } from '../../../src/storage/wal/group-commit.js';
-import { vote } from '../../pool/storage/scenes.js';
+import type { JournalRecord } from '../../../src/pool/core/voter/journal.ts';
+import { GroupCommit } from '../../../src/storage/wal/group-commit.ts';
+import { vote } from '../../pool/storage/scenes.ts';
 
 /** Makes a disk that finishes a write when the test says so, and records its calls. */
 function slowDisk() {

@@ -1,8 +1,8 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { ReusedMemory } from '../../../src/storage/files/reused-memory.js';
-import { encodeBatch, encodeBatchFile } from '../../../src/storage/wal/batch-file.js';
+import { ReusedMemory } from '../../../src/storage/files/reused-memory.ts';
+import { encodeBatch, encodeBatchFile } from '../../../src/storage/wal/batch-file.ts';
 
 test('the next write gets the same memory', () => {
   const memory = new ReusedMemory();

@@ -1,6 +1,6 @@
 /** The clock of one simulated process: drift, pause, suspension, death. */
 import { describe, expect, test } from 'vitest';
-import { NodeClock, SimulatedClock } from '../../../src/testing/index.js';
+import { NodeClock, SimulatedClock } from '../../../src/testing/index.ts';
 
 /**
  * After eleven days, a number of milliseconds is too large to hold a ten-millionth of one. A local clock near 0 can.

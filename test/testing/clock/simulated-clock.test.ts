@@ -1,6 +1,6 @@
 /** The simulated clock: order, promises between events, limits. */
 import { describe, expect, test } from 'vitest';
-import { SimulatedClock } from '../../../src/testing/index.js';
+import { SimulatedClock } from '../../../src/testing/index.ts';
 
 describe('order', () => {
   test('events run by time, and events of one instant in the order in which they were set', async () => {

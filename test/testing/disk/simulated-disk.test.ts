@@ -2,13 +2,13 @@
  * The simulated disk is as bad as POSIX allows: a save keeps rule 1 through a crash at each of its steps, and only so.
  */
 import { describe, expect, test } from 'vitest';
-import { decodeLog, encodeEnvelope, encodeLog, LOG_BLOCK_BYTES } from '../../../src/election/storage/format.js';
-import { replaceFile } from '../../../src/storage/files/durable-writes.js';
-import { type Passage, SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.js';
-import { WRITE_STEPS } from '../../../src/testing/engine/plan.js';
-import { LOG_PATH, SimulatedLog } from '../../../src/testing/nodes/machine.js';
-import { seededRng } from '../../../src/testing/random.js';
-import { rounds } from '../../support/rounds.js';
+import { decodeLog, encodeEnvelope, encodeLog, LOG_BLOCK_BYTES } from '../../../src/election/storage/format.ts';
+import { replaceFile } from '../../../src/storage/files/durable-writes.ts';
+import { type Passage, SimulatedDisk, type WriteStep } from '../../../src/testing/disk/simulated-disk.ts';
+import { WRITE_STEPS } from '../../../src/testing/engine/plan.ts';
+import { LOG_PATH, SimulatedLog } from '../../../src/testing/nodes/machine.ts';
+import { seededRng } from '../../../src/testing/random.ts';
+import { rounds } from '../../support/rounds.ts';
 
 const OLD = { term: 3, votedFor: 'n1', nodeId: undefined, isNew: false };
 const NEW = { term: 4, votedFor: 'n2', nodeId: undefined, isNew: false };

@@ -1,6 +1,6 @@
 // JavaScript accepts these calls, and a test of a split network would pass without a split.
 import { expect, test } from 'vitest';
-import { MemoryNetwork, SimulatedClock } from '../../../src/testing/index.js';
+import { MemoryNetwork, SimulatedClock } from '../../../src/testing/index.ts';
 
 const node = { id: 'n1' };
 const link = { from: 'n1', to: 'n2' };

@@ -7,14 +7,14 @@ import {
   type MemoryNetworkOptions,
   SimulatedClock,
   seededRng,
-} from '../../../src/testing/index.js';
+} from '../../../src/testing/index.ts';
 import {
   type ClusterName,
   GraftError,
   type NodeId,
   parseClusterName,
   parseNodeId,
-} from '../../../src/transport/index.js';
+} from '../../../src/transport/index.ts';
 
 const CLUSTER = parseClusterName('orders');
 

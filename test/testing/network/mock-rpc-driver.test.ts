@@ -1,7 +1,7 @@
 /** The driver in memory: the parts that the network does not have. The suite shows that it keeps the contract. */
 import { expect, test } from 'vitest';
-import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock } from '../../../src/testing/index.js';
-import { type GraftError, type Message, parseClusterName, parseNodeId } from '../../../src/transport/index.js';
+import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock } from '../../../src/testing/index.ts';
+import { type GraftError, type Message, parseClusterName, parseNodeId } from '../../../src/transport/index.ts';
 
 const CLUSTER = parseClusterName('orders');
 const [A, B] = [parseNodeId('a'), parseNodeId('b')];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runWorld } from '../../../src/testing/index.js';
+import { runWorld } from '../../../src/testing/index.ts';
 
 // In each of these worlds an heir with a new log skips terms, and asks for votes when another node has just won.
 test.each([490_022, 495_484, 843_494, 905_562])(

@@ -1,6 +1,6 @@
 // With a misspelled option, a simulation would pass without the service or the fault that it was meant to test.
 import { expect, test } from 'vitest';
-import { PoolWorld, runWorld, shrink, World } from '../../../src/testing/index.js';
+import { PoolWorld, runWorld, shrink, World } from '../../../src/testing/index.ts';
 
 const service = () => ({});
 

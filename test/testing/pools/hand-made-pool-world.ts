@@ -1,11 +1,11 @@
-import { parseNodeId } from '../../../src/base/names.js';
-import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.js';
-import type { PoolMessage, VoterList } from '../../../src/pool/core/messages.js';
-import type { VoterStatus } from '../../../src/pool/core/status.js';
-import { VoterDurableState } from '../../../src/pool/core/voter/journal.js';
-import type { MembershipStatus } from '../../../src/pool/member/status.js';
-import type { PoolInvariant, PoolWorldEvent, PoolWorldView } from '../../../src/testing/pools/events.js';
-import { calmPoolPlan, type PoolPlan, type VoterChange } from '../../../src/testing/pools/plan.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.ts';
+import type { PoolMessage, VoterList } from '../../../src/pool/core/messages.ts';
+import type { VoterStatus } from '../../../src/pool/core/status.ts';
+import { VoterDurableState } from '../../../src/pool/core/voter/journal.ts';
+import type { MembershipStatus } from '../../../src/pool/member/status.ts';
+import type { PoolInvariant, PoolWorldEvent, PoolWorldView } from '../../../src/testing/pools/events.ts';
+import { calmPoolPlan, type PoolPlan, type VoterChange } from '../../../src/testing/pools/plan.ts';
 
 const POOL = parsePoolName('simulated');
 const A = parseElectionName('a');

@@ -1,8 +1,8 @@
 // The judges of worlds of pools, judged: each is shown a world, made by hand, that breaks it, and one that comes close.
 import { describe, expect, test } from 'vitest';
-import { everyPoolInvariant } from '../../../src/testing/pools/invariants.js';
-import { calmPoolPlan } from '../../../src/testing/pools/plan.js';
-import { HandMadePoolWorld } from './hand-made-pool-world.js';
+import { everyPoolInvariant } from '../../../src/testing/pools/invariants.ts';
+import { calmPoolPlan } from '../../../src/testing/pools/plan.ts';
+import { HandMadePoolWorld } from './hand-made-pool-world.ts';
 
 type Story = (world: HandMadePoolWorld) => unknown;
 

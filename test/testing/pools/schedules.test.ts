@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { PoolWorld } from '../../../src/testing/index.js';
+import { PoolWorld } from '../../../src/testing/index.ts';
 
 async function runsThroughCrash() {
   const runs: { id: string; atMs: number; nowMs: number }[] = [];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { PoolWorld } from '../../../src/testing/index.js';
+import { PoolWorld } from '../../../src/testing/index.ts';
 
 test.each([
   ['1971-01-01T00:00:00Z', '10 0 0 * * *', 'UTC', '1971-01-01T00:00:10Z'],

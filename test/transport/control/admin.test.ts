@@ -1,9 +1,9 @@
 // The two ends of the admin protocol, joined by an inquirer that can lose responses.
 import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { GraftError } from '../../../src/base/errors.js';
-import { AdminClient } from '../../../src/client/admin-client.js';
-import type { NodeControls } from '../../../src/election/rpc-driver.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { AdminClient } from '../../../src/client/admin-client.ts';
+import type { NodeControls } from '../../../src/election/rpc-driver.ts';
 import {
   AdminServer,
   decodeAdminResponse,
@@ -11,9 +11,9 @@ import {
   MAX_PENDING_READS,
   MAX_PENDING_REQUESTS,
   MAX_STREAMS,
-} from '../../../src/transport/control/admin.js';
-import { STREAM_IDLE_MS, STREAM_WINDOW_PARTS } from '../../../src/transport/control/reply-stream.js';
-import { recorder } from '../nats/recorder.js';
+} from '../../../src/transport/control/admin.ts';
+import { STREAM_IDLE_MS, STREAM_WINDOW_PARTS } from '../../../src/transport/control/reply-stream.ts';
+import { recorder } from '../nats/recorder.ts';
 
 const MAX_PAYLOAD = 2_000;
 

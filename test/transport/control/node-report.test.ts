@@ -1,11 +1,11 @@
 // What arrives as an answer was written by somebody else: it is read once, wholly, or it is nothing.
 import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { parseClusterName } from '../../../src/base/names.js';
-import { summariseGroups } from '../../../src/cli/text/groups-text.js';
-import { Round } from '../../../src/client/cluster-status.js';
-import { isRefusal, MAX_ANSWER_BYTES, readArrival } from '../../../src/transport/control/node-report.js';
-import { decodeQuestion, encodeQuestion, MAX_QUESTION_BYTES } from '../../../src/transport/control/protocol.js';
+import { parseClusterName } from '../../../src/base/names.ts';
+import { summariseGroups } from '../../../src/cli/text/groups-text.ts';
+import { Round } from '../../../src/client/cluster-status.ts';
+import { isRefusal, MAX_ANSWER_BYTES, readArrival } from '../../../src/transport/control/node-report.ts';
+import { decodeQuestion, encodeQuestion, MAX_QUESTION_BYTES } from '../../../src/transport/control/protocol.ts';
 
 const jobs = parseClusterName('jobs');
 

@@ -11,13 +11,13 @@ import { PASSWORD, type PostgresServer } from '../../../scripts/harness/postgres
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
 import { installNpmPackages } from '../../../scripts/install/install-npm-package.mjs';
 import { toolFolder } from '../../../scripts/install/install-package.mjs';
-import { Bench, DEFAULT_LIMITS, NO_CAPABILITIES } from '../../../src/testing/driver-suite/bench.js';
-import { heartbeat, voteRequest, voteResponse } from '../../../src/testing/driver-suite/samples.js';
-import { describeRpcDriver } from '../../../src/testing/index.js';
-import { manualPath } from '../../docs/pages.js';
-import { UserProject } from '../../docs/user-project.js';
-import { Link } from '../../verification/chaos/link.js';
-import { type Server, startPostgres, startRedis } from './servers.js';
+import { Bench, DEFAULT_LIMITS, NO_CAPABILITIES } from '../../../src/testing/driver-suite/bench.ts';
+import { heartbeat, voteRequest, voteResponse } from '../../../src/testing/driver-suite/samples.ts';
+import { describeRpcDriver } from '../../../src/testing/index.ts';
+import { manualPath } from '../../docs/pages.ts';
+import { UserProject } from '../../docs/user-project.ts';
+import { Link } from '../../verification/chaos/link.ts';
+import { type Server, startPostgres, startRedis } from './servers.ts';
 
 const EXAMPLE = manualPath('examples/drivers');
 const PACKAGES = { ioredis: '6.2.0', pg: '8.23.1', '@types/pg': '8.23.1' };

@@ -1,6 +1,6 @@
 // The queue of examples/drivers, on a connection whose server acknowledges only when the test says so.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { Session } from '../../../examples/drivers/session.js';
+import { Session } from '../../../examples/drivers/session.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,6 +1,6 @@
 // A process with nothing but the driver of node b, which broadcasts. It must end by itself once the driver is closed.
-const [, , sourceDir, json] = process.argv;
-const { GrpcRpcDriver } = await import(`${sourceDir}/transport/grpc/index.js`);
+const [, , dist, json] = process.argv;
+const { GrpcRpcDriver } = await import(`${dist}/transport/grpc/index.js`);
 
 const driver = new GrpcRpcDriver(JSON.parse(json));
 await driver.init({

@@ -1,6 +1,6 @@
-import { writeListenRequest } from '../../../src/transport/grpc/peer.pb.js';
-import { encodeWith } from '../../../src/transport/grpc/protocol.js';
-import { OVER_GRPC, PeerCluster } from '../peers/peer-cluster.js';
+import { writeListenRequest } from '../../../src/transport/grpc/peer.pb.ts';
+import { encodeWith } from '../../../src/transport/grpc/protocol.ts';
+import { OVER_GRPC, PeerCluster } from '../peers/peer-cluster.ts';
 
 export const grpcCluster = (ids: readonly string[], options?: { readonly isSecure: boolean }) =>
   PeerCluster.of(OVER_GRPC, ids, options);

@@ -1,6 +1,6 @@
 // Clients and servers of @grpc/grpc-js itself, with messages as plain bytes.
 import * as grpc from '@grpc/grpc-js';
-import type { Identity } from '../http/certificates.js';
+import type { Identity } from '../http/certificates.ts';
 
 const same = (bytes: Buffer): Buffer => bytes;
 

@@ -3,15 +3,15 @@ import { createServer, type Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { compiledSourceDir } from '../../support/compiled.js';
-import { heartbeat } from '../nats/recorder.js';
-import { until } from '../peers/peer-cluster.js';
-import { grpcCluster } from './grpc-cluster.js';
+import { DIST } from '../../support/built.ts';
+import { heartbeat } from '../nats/recorder.ts';
+import { until } from '../peers/peer-cluster.ts';
+import { grpcCluster } from './grpc-cluster.ts';
 
 async function startProcess(options: object, env: object = {}) {
   const script = fileURLToPath(new URL('driver-process.mjs', import.meta.url));
   const messages: unknown[] = [];
-  const child = Subprocess.fork([script, await compiledSourceDir(), JSON.stringify(options)], {
+  const child = Subprocess.fork([script, DIST, JSON.stringify(options)], {
     env: { ...process.env, ...env },
     onMessage: (message) => messages.push(message),
   });

@@ -1,29 +1,28 @@
 // examples/leader: three terminals, no server, curl.
 import { execFile } from 'node:child_process';
-import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { manualPath } from '../../docs/pages.js';
-import { compiledSourceDir } from '../../support/compiled.js';
-import { REPEATED_SIGNALS } from '../../support/repeated-signals.js';
+import { manualPath } from '../../docs/pages.ts';
+import { DIST } from '../../support/built.ts';
+import { REPEATED_SIGNALS } from '../../support/repeated-signals.ts';
+import { fileDirectory } from '../../support/temporary-files.ts';
 
 const IDS = ['a', 'b', 'c'];
 
-let folder: string;
+const folder = fileDirectory();
 let ports: readonly number[];
 const terminals = new Map<string, Subprocess>();
 
 /** Makes the folder of a user: the example, and the package where `npm install` would put it. */
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'graft-example-'));
   await cp(manualPath('examples/leader'), folder, { recursive: true });
   const installed = join(folder, 'node_modules/graft-election');
   await mkdir(installed, { recursive: true });
-  await symlink(await compiledSourceDir(), join(installed, 'dist'), 'dir');
+  await symlink(DIST, join(installed, 'dist'), 'dir');
   const exports = { '.': './dist/index.js', './http': './dist/transport/http/index.js' };
   await writeFile(join(installed, 'package.json'), JSON.stringify({ name: 'graft-election', type: 'module', exports }));
   await using reserved = await ReservedPorts.reserve(IDS.length);
@@ -32,7 +31,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Promise.all([...terminals.values()].map((terminal) => terminal.stop()));
-  await rm(folder, { recursive: true, force: true });
 });
 
 function open(id: string): void {

@@ -1,5 +1,5 @@
-import type { HttpDriverOptions, HttpRpcDriver } from '../../../src/transport/http/index.js';
-import { OVER_HTTP, PeerCluster, type Member as PeerMember } from '../peers/peer-cluster.js';
+import type { HttpDriverOptions, HttpRpcDriver } from '../../../src/transport/http/index.ts';
+import { OVER_HTTP, PeerCluster, type Member as PeerMember } from '../peers/peer-cluster.ts';
 
 export type Member = PeerMember<HttpRpcDriver>;
 export type HttpCluster = PeerCluster<HttpRpcDriver, HttpDriverOptions>;

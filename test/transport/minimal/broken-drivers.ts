@@ -5,8 +5,8 @@ import {
   type Message,
   type NodeId,
   type RpcDriver,
-} from '../../../src/transport/index.js';
-import { EventHubRpcDriver } from './event-hub-rpc-driver.js';
+} from '../../../src/transport/index.ts';
+import { EventHubRpcDriver } from './event-hub-rpc-driver.ts';
 
 /** Passes every call on to another driver. Each broken driver below changes one thing. */
 export class Wrapped implements RpcDriver {

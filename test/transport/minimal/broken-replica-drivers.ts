@@ -1,5 +1,5 @@
 // Drivers and inquirers for replicas that each break one part of the contract.
-import { MockRpcDriver } from '../../../src/testing/index.js';
+import { MockRpcDriver } from '../../../src/testing/index.ts';
 import {
   type AdminRequest,
   type Arrival,
@@ -14,8 +14,8 @@ import {
   type PeerChannel,
   type PeerReceiver,
   type Question,
-} from '../../../src/transport/index.js';
-import { DirectDriver, DirectInquirer, type Envelope } from './direct-driver.js';
+} from '../../../src/transport/index.ts';
+import { DirectDriver, DirectInquirer, type Envelope } from './direct-driver.ts';
 
 export class LosesTheClusterId extends DirectDriver {
   protected override transmit(address: string, envelope: Envelope): void {

@@ -18,7 +18,7 @@ import {
   type PeerReceiver,
   type Question,
   type RpcDriver,
-} from '../../../src/transport/index.js';
+} from '../../../src/transport/index.ts';
 
 /** The network: the drivers that listen, by address. */
 export type Switchboard = Map<string, DirectDriver>;

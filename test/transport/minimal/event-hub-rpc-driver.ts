@@ -7,7 +7,7 @@ import {
   type Message,
   type NodeId,
   type RpcDriver,
-} from '../../../src/transport/index.js';
+} from '../../../src/transport/index.ts';
 
 /** Carries messages between the nodes of one process over an EventEmitter that they share. */
 export class EventHubRpcDriver implements RpcDriver {

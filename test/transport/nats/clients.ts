@@ -4,7 +4,7 @@ import {
   type ConnectionOptions as OptionsV3,
 } from '@nats-io/transport-node';
 import { connect as connectV2, credsAuthenticator as credentialsV2, type ConnectionOptions as OptionsV2 } from 'nats';
-import type { NatsConnectionLike } from '../../../src/transport/nats/index.js';
+import type { NatsConnectionLike } from '../../../src/transport/nats/index.ts';
 
 /** The options that both clients know. */
 type Options = OptionsV2 & OptionsV3;

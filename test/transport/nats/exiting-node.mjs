@@ -1,6 +1,6 @@
 // A process with nothing but a driver on a connection of its own: it must end by itself once the driver is closed.
-const [, , sourceDir, servers] = process.argv;
-const { NatsRpcDriver } = await import(`${sourceDir}/transport/nats/index.js`);
+const [, , dist, servers] = process.argv;
+const { NatsRpcDriver } = await import(`${dist}/transport/nats/index.js`);
 
 const driver = new NatsRpcDriver({ servers }, { closeTimeoutMs: 200, initTimeoutMs: 5_000 });
 process.once('message', async () => {

@@ -1,8 +1,8 @@
 import { vi } from 'vitest';
-import { Attempt } from '../../../src/runtime/timeouts.js';
-import { type NatsConnectSource, NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { OwnConnection } from '../../../src/transport/nats/own-connection/own-connection.js';
-import { heartbeat, heartbeatRounds, type Recorder, recorder } from './recorder.js';
+import { Attempt } from '../../../src/runtime/timeouts.ts';
+import { type NatsConnectSource, NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { OwnConnection } from '../../../src/transport/nats/own-connection/own-connection.ts';
+import { heartbeat, heartbeatRounds, type Recorder, recorder } from './recorder.ts';
 
 /** The packages with which a driver can open a connection. */
 export const CLIENT_PACKAGES = ['nats', '@nats-io/transport-node'] as const;

@@ -1,7 +1,7 @@
-import type { GraftError } from '../../../src/base/errors.js';
-import type { Heartbeat, Message, MessageKind, VoteResponse } from '../../../src/base/messages.js';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import type { DriverContext } from '../../../src/election/rpc-driver.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import type { Heartbeat, Message, MessageKind, VoteResponse } from '../../../src/base/messages.ts';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import type { DriverContext } from '../../../src/election/rpc-driver.ts';
 
 /** The node's side of a driver: records everything that it receives. */
 export interface Recorder extends DriverContext {

@@ -1,4 +1,4 @@
-import type { NatsConnectionLike, NatsMessageLike } from '../../../src/transport/nats/index.js';
+import type { NatsConnectionLike, NatsMessageLike } from '../../../src/transport/nats/index.ts';
 
 /** A message on the wire, as another subscriber sees it. */
 export interface Sniffed {

@@ -1,14 +1,14 @@
 import { vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
-import type { DriverContext, RpcDriver } from '../../../src/election/rpc-driver.js';
+import type { DriverContext, RpcDriver } from '../../../src/election/rpc-driver.ts';
 import {
   type GrpcDriverOptions,
   GrpcInquirer,
   type GrpcInquirerOptions,
   GrpcRpcDriver,
-} from '../../../src/transport/grpc/index.js';
-import { type HttpDriverOptions, HttpInquirer, HttpRpcDriver } from '../../../src/transport/http/index.js';
-import { heartbeat, type Recorder, recorder } from '../nats/recorder.js';
+} from '../../../src/transport/grpc/index.ts';
+import { type HttpDriverOptions, HttpInquirer, HttpRpcDriver } from '../../../src/transport/http/index.ts';
+import { heartbeat, type Recorder, recorder } from '../nats/recorder.ts';
 
 /** The options that both drivers take. */
 export type SharedOptions = Omit<GrpcDriverOptions, 'grpc'>;

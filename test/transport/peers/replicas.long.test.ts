@@ -1,14 +1,12 @@
 // Whole replicas over HTTP and gRPC, with certificates and a secret.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ClusterClient } from '../../../src/client/index.js';
-import { Replica, type StateMachine } from '../../../src/replica/index.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { Authority } from '../http/certificates.js';
-import { PeerCluster, TRANSPORTS } from './peer-cluster.js';
+import { ClusterClient } from '../../../src/client/index.ts';
+import { Replica, type StateMachine } from '../../../src/replica/index.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { Authority } from '../http/certificates.ts';
+import { PeerCluster, TRANSPORTS } from './peer-cluster.ts';
 
 class Texts implements StateMachine<string, number> {
   all: string[] = [];
@@ -35,8 +33,7 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
     const voters = ['a', 'b', 'c'];
     await using authority = await Authority.create();
     await using addresses = await PeerCluster.of(transport, voters, { isSecure: true });
-    const folder = await mkdtemp(join(tmpdir(), 'graft-replicas-'));
-    onTestFinished(() => rm(folder, { recursive: true }));
+    const folder = scratchDirectory();
     const start = async (id: string, directory = id) => {
       const tls = await authority.issue([id]);
       await addresses.vacate(id);
@@ -77,7 +74,7 @@ describe.each(TRANSPORTS)('over $name', (transport) => {
 
   test('replicas join by address, one moves, and a client hands over, takes a backup and removes the founder', async () => {
     await using addresses = await PeerCluster.of(transport, ['a', 'b', 'c', 'moved']);
-    const folder = await scratchDirectory();
+    const folder = scratchDirectory();
     const { a: first = '', moved } = addresses.peers;
     const secret = 'sixteen-characters-or-more';
     const start = async (id: string, place: string, options: object = { join: first }) => {

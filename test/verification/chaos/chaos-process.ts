@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import type { ChaosEntry } from './entries.js';
-import { readHistory } from './history-file.js';
-import type { RecordedChange } from './record.js';
+import type { ChaosEntry } from './entries.ts';
+import { readHistory } from './history-file.ts';
+import type { RecordedChange } from './record.ts';
 
 const script = fileURLToPath(new URL('../../../scripts/chaos.mjs', import.meta.url));
 
@@ -55,7 +55,7 @@ export class ChaosProcess extends Subprocess {
   /** The members' processes that run now. */
   async memberPids(): Promise<readonly number[]> {
     const commands = await this.#commands();
-    return commands.flatMap(({ pid, command }) => (command.includes('member.js') ? [pid] : []));
+    return commands.flatMap(({ pid, command }) => (command.includes('member.ts') ? [pid] : []));
   }
 
   /** Processes that still run, and files and file systems that are still there, of what it made for itself. */

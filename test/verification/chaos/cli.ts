@@ -1,14 +1,14 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { type Cast, describeNetwork, isDiskless } from './fault.js';
-import { runHosts } from './hosts/run.js';
-import { type ChaosOptions, HELP, parseOptions } from './options.js';
-import { report } from './report.js';
-import { CannotRun, run } from './run.js';
-import { drawCast } from './schedule.js';
-import { EXIT, exitCodeOf, summary } from './summary.js';
-import { timeline } from './timeline.js';
-import { judge } from './verdict.js';
+import { type Cast, describeNetwork, isDiskless } from './fault.ts';
+import { runHosts } from './hosts/run.ts';
+import { type ChaosOptions, HELP, parseOptions } from './options.ts';
+import { report } from './report.ts';
+import { CannotRun, run } from './run.ts';
+import { drawCast } from './schedule.ts';
+import { EXIT, exitCodeOf, summary } from './summary.ts';
+import { timeline } from './timeline.ts';
+import { judge } from './verdict.ts';
 
 /** What the script around brings along: what may have to be installed first. */
 export interface Provider {

@@ -1,7 +1,7 @@
-import type { Entry } from '../processes/entries.js';
-import type { ClientEntry } from '../processes/replicas/client-entries.js';
-import type { MapEntry } from './map-entries.js';
-import type { WriteOutcome } from './register.js';
+import type { Entry } from '../processes/entries.ts';
+import type { ClientEntry } from '../processes/replicas/client-entries.ts';
+import type { MapEntry } from './map-entries.ts';
+import type { WriteOutcome } from './register.ts';
 
 /** A member wrote to the register: begun at `atUs`, answered at `untilUs`. */
 export interface WriteEntry {

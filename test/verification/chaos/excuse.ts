@@ -1,4 +1,4 @@
-import { GraftError, type GraftErrorCode } from '../../../src/index.js';
+import { GraftError, type GraftErrorCode } from '../../../src/index.ts';
 
 /** What the faults of a run bring about: a full disk, a server that is away. */
 const BROUGHT_ABOUT: ReadonlySet<GraftErrorCode> = new Set([

@@ -2,9 +2,9 @@
 // fixed, so the faults are the same each time; real time is not. `npm run chaos` itself draws new seeds.
 // The run of replicas is in ../interop/histories.test.ts, where Porcupine checks its history too.
 import { describe, expect, test, vi } from 'vitest';
-import { ChaosProcess } from './chaos-process.js';
-import { LEADER, type Transport } from './fault.js';
-import { drawCast, drawSchedule } from './schedule.js';
+import { ChaosProcess } from './chaos-process.ts';
+import { LEADER, type Transport } from './fault.ts';
+import { drawCast, drawSchedule } from './schedule.ts';
 
 vi.setConfig({ testTimeout: 240_000 });
 

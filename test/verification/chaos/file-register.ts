@@ -1,5 +1,5 @@
 import { closeSync, openSync, readFileSync, readSync, writeSync } from 'node:fs';
-import type { Register, TakenWrite, WriteOutcome } from './register.js';
+import type { Register, TakenWrite, WriteOutcome } from './register.ts';
 
 /**
  * A register in a file, for processes that may die or stand still at any instant: no lock that one of them could keep.

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
-import { nowUs } from '../processes/clock.js';
-import type { ChaosEntry } from './entries.js';
+import { nowUs } from '../processes/clock.ts';
+import type { ChaosEntry } from './entries.ts';
 
 type Told = ChaosEntry extends infer Each
   ? Each extends ChaosEntry

@@ -1,8 +1,8 @@
 import { freePorts } from '../../../scripts/harness/ports.mjs';
-import type { Place, Transport } from './fault.js';
-import { Link } from './link.js';
-import type { DriverSettings } from './member-settings.js';
-import type { Line, Network } from './network.js';
+import type { Place, Transport } from './fault.ts';
+import { Link } from './link.ts';
+import type { DriverSettings } from './member-settings.ts';
+import type { Line, Network } from './network.ts';
 
 type PeerTransport = Exclude<Transport, 'nats'>;
 

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.js';
-import { decodeJournal } from '../../../src/pool/storage/directory-journal.js';
+import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.ts';
+import { decodeJournal } from '../../../src/pool/storage/directory-journal.ts';
 
 /**
  * Reads the newest term in which a voter has voted, or can no longer vote, in the election of a run.

@@ -1,5 +1,5 @@
 import { connect, type KV, type KvEntry, type NatsConnection, NatsError, type QueuedIterator } from 'nats';
-import type { Register, TakenWrite, WriteOutcome } from './register.js';
+import type { Register, TakenWrite, WriteOutcome } from './register.ts';
 
 const BUCKET = 'chaos';
 const KEY = 'register';

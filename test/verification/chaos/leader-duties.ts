@@ -1,11 +1,11 @@
-import type { Leadership } from '../../../src/index.js';
-import { nowUs } from '../processes/clock.js';
-import { FileRegister } from './file-register.js';
-import type { HistoryFile } from './history-file.js';
-import { KvRegister } from './kv-register.js';
-import type { LeaderSettings, RegisterSettings } from './member-settings.js';
-import type { Register } from './register.js';
-import { Writer } from './writer.js';
+import type { Leadership } from '../../../src/index.ts';
+import { nowUs } from '../processes/clock.ts';
+import { FileRegister } from './file-register.ts';
+import type { HistoryFile } from './history-file.ts';
+import { KvRegister } from './kv-register.ts';
+import type { LeaderSettings, RegisterSettings } from './member-settings.ts';
+import type { Register } from './register.ts';
+import { Writer } from './writer.ts';
 
 /** The time between two questions whether this process leads, in milliseconds. */
 const ASK_INTERVAL_MS = 5;

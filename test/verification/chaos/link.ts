@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Flow, Pump } from './pump.js';
+import { type Flow, Pump } from './pump.ts';
 
 /** What is wrong with bytes on their way. Several may be wrong at once: the worst of each holds. */
 export type Trouble =

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
-import type { LogFileHandle, SegmentFileSystem } from '../../../src/storage/files/file-system.js';
-import { nodeFileSystem } from '../../../src/storage/files/node-file-system.js';
+import type { LogFileHandle, SegmentFileSystem } from '../../../src/storage/files/file-system.ts';
+import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
 
 /**
  * The disk of one member's log, which can be full: while the file `flag` is there, a device that is always full takes

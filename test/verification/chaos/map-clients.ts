@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ReplicatedMap } from '../../../src/replica/index.js';
-import type { MapAnswer, MapCall } from '../histories/map-history.js';
-import { carryOut, operateOn } from '../histories/map-workload.js';
-import { nowUs } from '../processes/clock.js';
-import type { HistoryFile } from './history-file.js';
-import { codeOf } from './run-process.js';
+import type { ReplicatedMap } from '../../../src/replica/index.ts';
+import type { MapAnswer, MapCall } from '../histories/map-history.ts';
+import { carryOut, operateOn } from '../histories/map-workload.ts';
+import { nowUs } from '../processes/clock.ts';
+import type { HistoryFile } from './history-file.ts';
+import { codeOf } from './run-process.ts';
 
 /** The time after which clients go on to new keys. So no key has more calls than can be judged in a short time. */
 const KEY_LASTS_US = 2_000_000;

@@ -1,8 +1,8 @@
-import { checkMapHistory, type MapAnswer, type MapCall, type MapOperation } from '../histories/map-history.js';
-import { WITHOUT_EFFECT } from '../histories/map-workload.js';
-import { checkWatchers, type SeenChanges, type WatchHistory } from '../histories/watch-history.js';
-import type { ChaosEntry } from './entries.js';
-import type { RecordedLife, RunRecord } from './record.js';
+import { checkMapHistory, type MapAnswer, type MapCall, type MapOperation } from '../histories/map-history.ts';
+import { WITHOUT_EFFECT } from '../histories/map-workload.ts';
+import { checkWatchers, type SeenChanges, type WatchHistory } from '../histories/watch-history.ts';
+import type { ChaosEntry } from './entries.ts';
+import type { RecordedLife, RunRecord } from './record.ts';
 
 /** What the clients that use expiry, transactions, listing and watchers tell. A failed call has a `failure` entry. */
 export type MapEntry = { readonly atUs: number } & (

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nowUs } from '../processes/clock.js';
-import { type Action, LEADER, type Target } from './fault.js';
-import type { MemberAnswer, MemberRequest } from './member-life.js';
-import type { Hit } from './play.js';
-import type { RecordedChange } from './record.js';
-import type { Stage } from './stage.js';
-import type { Supervisor } from './supervisor.js';
+import { nowUs } from '../processes/clock.ts';
+import { type Action, LEADER, type Target } from './fault.ts';
+import type { MemberAnswer, MemberRequest } from './member-life.ts';
+import type { Hit } from './play.ts';
+import type { RecordedChange } from './record.ts';
+import type { Stage } from './stage.ts';
+import type { Supervisor } from './supervisor.ts';
 
 /** The longest time for one step. Other faults go on meanwhile, and often leave no majority. */
 const STEP_LIMIT_MS = 90_000;

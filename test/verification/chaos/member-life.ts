@@ -1,11 +1,11 @@
 import { closeSync, openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { nowUs } from '../processes/clock.js';
-import type { ChaosEntry } from './entries.js';
-import { readHistory } from './history-file.js';
-import type { HostRequest } from './hosts/requests.js';
-import type { ProcessPlan } from './member-settings.js';
+import { nowUs } from '../processes/clock.ts';
+import type { ChaosEntry } from './entries.ts';
+import { readHistory } from './history-file.ts';
+import type { HostRequest } from './hosts/requests.ts';
+import type { ProcessPlan } from './member-settings.ts';
 
 /** More than a handover, the draining of work and the closing of a connection may take together. */
 const CLOSE_LIMIT_MS = 20_000;
@@ -67,7 +67,7 @@ export class MemberLife {
     closeSync(openSync(settings.history, 'a'));
     const said = openSync(stderr, 'a');
     this.#child = Subprocess.fork(
-      [fileURLToPath(new URL(`${program}.js`, import.meta.url)), JSON.stringify(settings)],
+      [fileURLToPath(new URL(`${program}.ts`, import.meta.url)), JSON.stringify(settings)],
       {
         env,
         stdout: 'ignore',

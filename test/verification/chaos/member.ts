@@ -1,9 +1,9 @@
 // A node, in a process of its own.
-import { FileLog, Node } from '../../../src/index.js';
-import { LeaderDuties } from './leader-duties.js';
-import { fullWhile } from './log-disk.js';
-import type { MemberSettings } from './member-settings.js';
-import { runProcess } from './run-process.js';
+import { FileLog, Node } from '../../../src/index.ts';
+import { LeaderDuties } from './leader-duties.ts';
+import { fullWhile } from './log-disk.ts';
+import type { MemberSettings } from './member-settings.ts';
+import { runProcess } from './run-process.ts';
 
 await runProcess(async (settings: MemberSettings, { rpc, history }) => {
   const { id, voters, log, fullFlag, trustsEvents } = settings;

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
 import { freePorts } from '../../../scripts/harness/ports.mjs';
-import type { Place } from './fault.js';
-import { Link } from './link.js';
-import type { DriverSettings } from './member-settings.js';
-import type { Line, Network } from './network.js';
+import type { Place } from './fault.ts';
+import { Link } from './link.ts';
+import type { DriverSettings } from './member-settings.ts';
+import type { Line, Network } from './network.ts';
 
 interface Ports {
   readonly client: number;

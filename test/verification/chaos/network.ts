@@ -1,6 +1,6 @@
-import type { Direction, Place } from './fault.js';
-import type { Link, Way } from './link.js';
-import type { DriverSettings } from './member-settings.js';
+import type { Direction, Place } from './fault.ts';
+import type { Link, Way } from './link.ts';
+import type { DriverSettings } from './member-settings.ts';
 
 /** A line, and which of its ends counts as the one that a fault is seen from. */
 export interface Line {

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import type { Transport } from './fault.js';
+import type { Transport } from './fault.ts';
 
 export const HELP = `npm run chaos                            five minutes over NATS, with a seed of its own
 npm run chaos -- --transport http        without a broker: the members are each other's peers

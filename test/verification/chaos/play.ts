@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nowUs } from '../processes/clock.js';
-import { type Action, type Fault, LEADER, type Place } from './fault.js';
-import { type Line, waysOf } from './network.js';
-import type { PlayedFault } from './record.js';
-import type { Stage } from './stage.js';
-import type { Supervisor } from './supervisor.js';
+import { nowUs } from '../processes/clock.ts';
+import { type Action, type Fault, LEADER, type Place } from './fault.ts';
+import { type Line, waysOf } from './network.ts';
+import type { PlayedFault } from './record.ts';
+import type { Stage } from './stage.ts';
+import type { Supervisor } from './supervisor.ts';
 
 /** Where a fault has hit, and what ends it; or why it could not. */
 export type Hit =

@@ -1,12 +1,12 @@
 // A member of a pool, in a process of its own.
 
-import { Pool } from '../../../src/pool/index.js';
-import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { nowUs } from '../processes/clock.js';
-import type { HistoryFile } from './history-file.js';
-import { LeaderDuties } from './leader-duties.js';
-import type { PoolMemberSettings } from './member-settings.js';
-import { type ProcessTools, runProcess } from './run-process.js';
+import { Pool } from '../../../src/pool/index.ts';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { nowUs } from '../processes/clock.ts';
+import type { HistoryFile } from './history-file.ts';
+import { LeaderDuties } from './leader-duties.ts';
+import type { PoolMemberSettings } from './member-settings.ts';
+import { type ProcessTools, runProcess } from './run-process.ts';
 
 /** The election that is judged. */
 const ELECTION = 'chaos';

@@ -1,11 +1,11 @@
 // A voter of a pool, in a process of its own.
 
-import { Voter } from '../../../src/pool/index.js';
-import { DirectoryJournal } from '../../../src/pool/storage/directory-journal.js';
-import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { fullWhile } from './log-disk.js';
-import type { PoolVoterSettings } from './member-settings.js';
-import { runProcess } from './run-process.js';
+import { Voter } from '../../../src/pool/index.ts';
+import { DirectoryJournal } from '../../../src/pool/storage/directory-journal.ts';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { fullWhile } from './log-disk.ts';
+import type { PoolVoterSettings } from './member-settings.ts';
+import { runProcess } from './run-process.ts';
 
 /** The time between two reports to the parent, in milliseconds. */
 const TELL_INTERVAL_MS = 50;

@@ -1,8 +1,8 @@
 import { PostgresServer } from '../../../scripts/harness/postgres-server.mjs';
-import type { Place } from './fault.js';
-import { Link } from './link.js';
-import type { DriverSettings } from './member-settings.js';
-import type { Line, Network, Server } from './network.js';
+import type { Place } from './fault.ts';
+import { Link } from './link.ts';
+import type { DriverSettings } from './member-settings.ts';
+import type { Line, Network, Server } from './network.ts';
 
 const TERMINATE_BACKENDS = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
   WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()`;

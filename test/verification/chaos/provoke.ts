@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nowUs } from '../processes/clock.js';
-import type { MemberLife } from './member-life.js';
-import type { PlayedFault } from './record.js';
-import type { Stage } from './stage.js';
+import { nowUs } from '../processes/clock.ts';
+import type { MemberLife } from './member-life.ts';
+import type { PlayedFault } from './record.ts';
+import type { Stage } from './stage.ts';
 
 const LIMIT_MS = 90_000;
 const POLL_MS = 100;

@@ -1,7 +1,7 @@
-import type { Sighting } from '../processes/history.js';
-import type { ChaosEntry } from './entries.js';
-import type { Cast, Fault } from './fault.js';
-import type { TakenWrite } from './register.js';
+import type { Sighting } from '../processes/history.ts';
+import type { ChaosEntry } from './entries.ts';
+import type { Cast, Fault } from './fault.ts';
+import type { TakenWrite } from './register.ts';
 
 /** A fault as it came: on whom, and when by the machine's monotonic clock, in microseconds. */
 export interface PlayedFault {

@@ -1,5 +1,5 @@
-import type { WriteEntry } from './entries.js';
-import type { TakenWrite } from './register.js';
+import type { WriteEntry } from './entries.ts';
+import type { TakenWrite } from './register.ts';
 
 /** What one process wrote. */
 export interface Writes {

@@ -1,15 +1,15 @@
 // A replica of a map with some clients, in a process of its own.
 
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { ReplicatedMap } from '../../../src/replica/index.js';
-import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.js';
-import { directFileSystem } from '../../../src/storage/files/direct-file-system.js';
-import { LeaderDuties } from './leader-duties.js';
-import { fullWhile } from './log-disk.js';
-import { MapClients } from './map-clients.js';
-import type { MemberAnswer, MemberRequest } from './member-life.js';
-import { joinTargets, type ReplicaMemberSettings } from './member-settings.js';
-import { codeOf, runProcess } from './run-process.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import { ReplicatedMap } from '../../../src/replica/index.ts';
+import { DirectoryLogStorage } from '../../../src/replica/storage/directory-log-storage.ts';
+import { directFileSystem } from '../../../src/storage/files/direct-file-system.ts';
+import { LeaderDuties } from './leader-duties.ts';
+import { fullWhile } from './log-disk.ts';
+import { MapClients } from './map-clients.ts';
+import type { MemberAnswer, MemberRequest } from './member-life.ts';
+import { joinTargets, type ReplicaMemberSettings } from './member-settings.ts';
+import { codeOf, runProcess } from './run-process.ts';
 
 /** The log may grow by this much before a snapshot is due: so little that there are some in each run. */
 const SNAPSHOT_AFTER_BYTES = 1_048_576;

@@ -1,7 +1,7 @@
-import { describeAction } from './fault.js';
-import type { RunRecord } from './record.js';
-import { exitCodeOf, replayCommand } from './summary.js';
-import type { Verdict } from './verdict.js';
+import { describeAction } from './fault.ts';
+import type { RunRecord } from './record.ts';
+import { exitCodeOf, replayCommand } from './summary.ts';
+import type { Verdict } from './verdict.ts';
 
 /** The report for programs: JSON. Times are milliseconds since the first leader was there. */
 export function report(record: RunRecord, verdict: Verdict): object {

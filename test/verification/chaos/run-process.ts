@@ -1,9 +1,9 @@
-import { GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
-import { HttpRpcDriver } from '../../../src/transport/http/index.js';
-import { type NatsConnectionLike, NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { isExcused } from './excuse.js';
-import { HistoryFile } from './history-file.js';
-import type { DriverSettings, ProcessSettings } from './member-settings.js';
+import { GrpcRpcDriver } from '../../../src/transport/grpc/index.ts';
+import { HttpRpcDriver } from '../../../src/transport/http/index.ts';
+import { type NatsConnectionLike, NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { isExcused } from './excuse.ts';
+import { HistoryFile } from './history-file.ts';
+import type { DriverSettings, ProcessSettings } from './member-settings.ts';
 
 /** Means that every process of a run has. */
 export interface ProcessTools {
@@ -19,7 +19,7 @@ interface Transport extends Pick<ProcessTools, 'rpc' | 'connection'> {
 }
 
 /**
- * Runs a program as a process of a run: `node PROGRAM.js <JSON of its settings>`. SIGTERM closes the program, and then the
+ * Runs a program as a process of a run: `node PROGRAM.ts <JSON of its settings>`. SIGTERM closes the program, and then the
  * process ends by itself.
  *
  * @param start starts the program, and resolves with a function that closes it.

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nowUs } from '../processes/clock.js';
-import type { ChaosEntry } from './entries.js';
-import type { Cast } from './fault.js';
-import { describeAction, type Fault } from './fault.js';
-import { featureCounts } from './map-entries.js';
-import { play } from './play.js';
-import { outlastTheLeader } from './provoke.js';
-import type { Means, PlayedFault, RunRecord } from './record.js';
-import { drawSchedule } from './schedule.js';
-import { Stage } from './stage.js';
+import { nowUs } from '../processes/clock.ts';
+import type { ChaosEntry } from './entries.ts';
+import type { Cast } from './fault.ts';
+import { describeAction, type Fault } from './fault.ts';
+import { featureCounts } from './map-entries.ts';
+import { play } from './play.ts';
+import { outlastTheLeader } from './provoke.ts';
+import type { Means, PlayedFault, RunRecord } from './record.ts';
+import { drawSchedule } from './schedule.ts';
+import { Stage } from './stage.ts';
 
 /** Generous: a cluster leads after some 1.5 s, but the machine may be busy. */
 const FIRST_LEADER_LIMIT_MS = 60_000;

@@ -1,4 +1,4 @@
-import { seededRandom } from '../../support/seeded-random.js';
+import { seededRandom } from '../../support/seeded-random.ts';
 import {
   type Action,
   type Cast,
@@ -9,8 +9,8 @@ import {
   LEADER,
   OLD_MACHINE,
   type Place,
-} from './fault.js';
-import type { ChaosOptions } from './options.js';
+} from './fault.ts';
+import type { ChaosOptions } from './options.ts';
 
 /** How often something goes wrong, on average. Faults last longer than that: they overlap. */
 const FAULT_EVERY_MS = 800;

@@ -1,4 +1,4 @@
-import type { RecordedLife } from './record.js';
+import type { RecordedLife } from './record.ts';
 
 /** One leadership of a shard. It had begun by `sinceUs`, and had not ended before `untilUs`. */
 export interface ShardLeadership {

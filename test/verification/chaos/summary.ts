@@ -1,6 +1,6 @@
-import type { Cast } from './fault.js';
-import type { RunRecord } from './record.js';
-import type { Verdict } from './verdict.js';
+import type { Cast } from './fault.ts';
+import type { RunRecord } from './record.ts';
+import type { Verdict } from './verdict.ts';
 
 /** What a run ended with. */
 export const EXIT = {

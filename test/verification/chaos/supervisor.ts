@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { MemberLife } from './member-life.js';
+import type { MemberLife } from './member-life.ts';
 
 /** How soon a process that ended by itself is started again. */
 const RESTART_MS = 300;

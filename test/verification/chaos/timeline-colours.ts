@@ -1,4 +1,4 @@
-import type { Action } from './fault.js';
+import type { Action } from './fault.ts';
 
 /** Dark enough for white figures, and none of them a fault's. */
 const TERMS = ['#3b6ea5', '#4f9d4f', '#8e5a9b', '#b9862f', '#2f9595', '#8a6d5a', '#6468c0'] as const;

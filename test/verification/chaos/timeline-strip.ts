@@ -1,9 +1,9 @@
-import type { Stretch } from './availability.js';
-import { describeAction } from './fault.js';
-import type { PlayedFault, RunRecord } from './record.js';
-import { element, text, tooltip } from './svg.js';
-import { BANDS, bandOf, COLOURS, colourOfTerm } from './timeline-colours.js';
-import type { Verdict } from './verdict.js';
+import type { Stretch } from './availability.ts';
+import { describeAction } from './fault.ts';
+import type { PlayedFault, RunRecord } from './record.ts';
+import { element, text, tooltip } from './svg.ts';
+import { BANDS, bandOf, COLOURS, colourOfTerm } from './timeline-colours.ts';
+import type { Verdict } from './verdict.ts';
 
 export const LABEL_WIDTH = 58;
 export const PLOT_WIDTH = 1320;

@@ -1,10 +1,10 @@
-import type { Stretch } from './availability.js';
-import { describeNetwork } from './fault.js';
-import type { RunRecord } from './record.js';
-import { element, text, tooltip } from './svg.js';
-import { BANDS, COLOURS, colourOfTerm } from './timeline-colours.js';
-import { LABEL_WIDTH, PLOT_WIDTH, Strip } from './timeline-strip.js';
-import type { Verdict } from './verdict.js';
+import type { Stretch } from './availability.ts';
+import { describeNetwork } from './fault.ts';
+import type { RunRecord } from './record.ts';
+import { element, text, tooltip } from './svg.ts';
+import { BANDS, COLOURS, colourOfTerm } from './timeline-colours.ts';
+import { LABEL_WIDTH, PLOT_WIDTH, Strip } from './timeline-strip.ts';
+import type { Verdict } from './verdict.ts';
 
 /** A longer run is drawn in strips of about this, one below the other. */
 const STRIP_US = 60_000_000;

@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import type { Cleanup } from './cleanup.js';
-import type { Cast } from './fault.js';
-import { readFileRegister } from './file-register.js';
-import { KvWitness } from './kv-register.js';
-import type { RegisterSettings } from './member-settings.js';
-import type { TakenWrite } from './register.js';
+import type { Cleanup } from './cleanup.ts';
+import type { Cast } from './fault.ts';
+import { readFileRegister } from './file-register.ts';
+import { KvWitness } from './kv-register.ts';
+import type { RegisterSettings } from './member-settings.ts';
+import type { TakenWrite } from './register.ts';
 
 /**
  * The register that the members write to, seen from the outside: a bucket of a nats-server that no fault touches, since

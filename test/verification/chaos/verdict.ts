@@ -1,5 +1,5 @@
-import { checkRegisters } from '../../../src/testing/index.js';
-import type { Entry } from '../processes/entries.js';
+import { checkRegisters } from '../../../src/testing/index.ts';
+import type { Entry } from '../processes/entries.ts';
 import {
   type Life,
   newestTermLed,
@@ -8,14 +8,14 @@ import {
   spansOfAnswers,
   spansOfEvents,
   violations,
-} from '../processes/history.js';
-import { operationsIn } from '../processes/replicas/client-entries.js';
-import { type Availability, availability } from './availability.js';
-import type { ChaosEntry, WriteEntry } from './entries.js';
-import { type FeatureCounts, featureCounts, featureViolations } from './map-entries.js';
-import type { RunRecord } from './record.js';
-import { registerViolations, type Writes } from './register-check.js';
-import { shardLeaderships, shardViolations } from './shard-check.js';
+} from '../processes/history.ts';
+import { operationsIn } from '../processes/replicas/client-entries.ts';
+import { type Availability, availability } from './availability.ts';
+import type { ChaosEntry, WriteEntry } from './entries.ts';
+import { type FeatureCounts, featureCounts, featureViolations } from './map-entries.ts';
+import type { RunRecord } from './record.ts';
+import { registerViolations, type Writes } from './register-check.ts';
+import { shardLeaderships, shardViolations } from './shard-check.ts';
 
 /** What came of a run. */
 export interface Verdict {

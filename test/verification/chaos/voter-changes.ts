@@ -3,12 +3,12 @@ import { rename, rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { type Action, FURTHER_VOTERS, OLD_MACHINE } from './fault.js';
-import type { Hit } from './play.js';
-import type { RecordedChange } from './record.js';
-import type { Supervisor } from './supervisor.js';
+import { type Action, FURTHER_VOTERS, OLD_MACHINE } from './fault.ts';
+import type { Hit } from './play.ts';
+import type { RecordedChange } from './record.ts';
+import type { Supervisor } from './supervisor.ts';
 
-const GRAFT = fileURLToPath(new URL('../../../src/cli/main.js', import.meta.url));
+const GRAFT = fileURLToPath(new URL('../../../src/cli/main.ts', import.meta.url));
 /** The longest time for one change. Other faults go on meanwhile, and often leave no majority. */
 const CHANGE_LIMIT_MS = 90_000;
 /** The most changes at a time: one is under way, and the others wait. */

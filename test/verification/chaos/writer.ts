@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Leadership } from '../../../src/index.js';
-import { nowUs } from '../processes/clock.js';
-import type { HistoryFile } from './history-file.js';
-import type { Register } from './register.js';
+import type { Leadership } from '../../../src/index.ts';
+import { nowUs } from '../processes/clock.ts';
+import type { HistoryFile } from './history-file.ts';
+import type { Register } from './register.ts';
 
 /** How often a leader writes. */
 const WRITE_INTERVAL_MS = 25;

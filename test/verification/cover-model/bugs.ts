@@ -1,7 +1,7 @@
-import type { HostParts } from '../../host/core/covers/cover-host.js';
-import * as without from '../../host/core/covers/mutants/without.js';
-import { checkCovers } from './check.js';
-import { coverConfigurationNamed } from './configurations.js';
+import type { HostParts } from '../../host/core/covers/cover-host.ts';
+import * as without from '../../host/core/covers/mutants/without.ts';
+import { checkCovers } from './check.ts';
+import { coverConfigurationNamed } from './configurations.ts';
 
 /** A mutant of covers, and where the model finds it. Those that need longer runs are in test/host/core/covers/mutants. */
 export interface CoverBug {

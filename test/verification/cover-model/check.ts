@@ -1,7 +1,7 @@
-import { HOST_PARTS, type HostParts } from '../../host/core/covers/cover-host.js';
-import { type Exploration, explore, type Found, type Harm } from '../model/explorer.js';
-import type { CoverConfiguration } from './configurations.js';
-import { CoverCluster } from './cover-cluster.js';
+import { HOST_PARTS, type HostParts } from '../../host/core/covers/cover-host.ts';
+import { type Exploration, explore, type Found, type Harm } from '../model/explorer.ts';
+import type { CoverConfiguration } from './configurations.ts';
+import { CoverCluster } from './cover-cluster.ts';
 
 /** The result of exploring one configuration of hosts. */
 export interface CheckedCovers extends Omit<Exploration, 'violation'> {

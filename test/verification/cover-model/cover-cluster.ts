@@ -3,11 +3,11 @@ import {
   type HostFlight,
   type HostParts,
   leaseViolationAmong,
-} from '../../host/core/covers/cover-host.js';
-import type { Step, Visit } from '../model/cluster.js';
-import type { Explorable } from '../model/explorer.js';
-import type { CoverConfiguration, FaultKind } from './configurations.js';
-import { type Action, HostMachines, TICK_MS, VOTERS, voterAt } from './machines.js';
+} from '../../host/core/covers/cover-host.ts';
+import type { Step, Visit } from '../model/cluster.ts';
+import type { Explorable } from '../model/explorer.ts';
+import type { CoverConfiguration, FaultKind } from './configurations.ts';
+import { type Action, HostMachines, TICK_MS, VOTERS, voterAt } from './machines.ts';
 
 /** A state in a form that can be changed. */
 interface World {

@@ -1,9 +1,9 @@
-import { type NodeId, parseNodeId } from '../../../src/base/names.js';
-import { settle } from '../../../src/election/core/options.js';
-import { CoverHost, type HostFlight, type HostParts } from '../../host/core/covers/cover-host.js';
-import { FlightSets } from '../model/flight-sets.js';
-import { copyGraph, writeGraph } from '../model/object-graph.js';
-import type { CoverConfiguration } from './configurations.js';
+import { type NodeId, parseNodeId } from '../../../src/base/names.ts';
+import { settle } from '../../../src/election/core/options.ts';
+import { CoverHost, type HostFlight, type HostParts } from '../../host/core/covers/cover-host.ts';
+import { FlightSets } from '../model/flight-sets.ts';
+import { copyGraph, writeGraph } from '../model/object-graph.ts';
+import type { CoverConfiguration } from './configurations.ts';
 
 export const VOTERS: readonly NodeId[] = ['a', 'b', 'c'].map((id) => parseNodeId(id));
 export const TICK_MS = 100;

@@ -1,7 +1,7 @@
-import { serveJobs } from '../model/jobs.js';
-import { progressOf } from '../model/report.js';
-import { checkCovers } from './check.js';
-import { coverConfigurationNamed } from './configurations.js';
+import { serveJobs } from '../model/jobs.ts';
+import { progressOf } from '../model/report.ts';
+import { checkCovers } from './check.ts';
+import { coverConfigurationNamed } from './configurations.ts';
 
 serveJobs(({ name, mostStates }) =>
   checkCovers(coverConfigurationNamed(name), { mostStates, onProgress: progressOf(name) }),

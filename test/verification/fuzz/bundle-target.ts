@@ -1,10 +1,10 @@
 import { deepStrictEqual } from 'node:assert';
-import { GraftError } from '../../../src/base/errors.js';
-import { parseNodeId } from '../../../src/base/names.js';
-import { type Bundle, decodeBundle, encodeBundle } from '../../../src/host/wire/codec.js';
-import { mutateBytes } from './mutate-bytes.js';
-import type { Source } from './source.js';
-import type { Target } from './target.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { type Bundle, decodeBundle, encodeBundle } from '../../../src/host/wire/codec.ts';
+import { mutateBytes } from './mutate-bytes.ts';
+import type { Source } from './source.ts';
+import type { Target } from './target.ts';
 
 const epoch = { incarnation: 2 ** 47, number: 3 };
 const EMPTY: Bundle = { from: parseNodeId('a'), clusterId: 2 ** 40, frames: [], beat: undefined, answer: undefined };

@@ -1,5 +1,5 @@
-import type { Source } from './source.js';
-import type { OpenTarget, Target } from './target.js';
+import type { Source } from './source.ts';
+import type { OpenTarget, Target } from './target.ts';
 
 /** A target with something wrong with it: a fuzzer that takes no notice would take none anywhere. */
 function canary(name: string, purpose: string, feed: (bytes: Uint8Array, source: Source) => string): Target {

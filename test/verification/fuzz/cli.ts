@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util';
-import type { Fuzzed, Plan } from './fuzzer.js';
-import { TARGET_NAMES, targetNamed } from './targets.js';
-import { watch } from './watch.js';
+import type { Fuzzed, Plan } from './fuzzer.ts';
+import { TARGET_NAMES, targetNamed } from './targets.ts';
+import { watch } from './watch.ts';
 
 const HELP = `npm run fuzz -- --minutes 5             every target, for so long together
 npm run fuzz -- --target codec          one of: ${TARGET_NAMES.join(', ')}

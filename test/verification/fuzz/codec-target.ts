@@ -1,13 +1,13 @@
 import { deepStrictEqual } from 'node:assert';
-import { GraftError } from '../../../src/base/errors.js';
-import type { Message, MessageKind } from '../../../src/base/messages.js';
-import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../../src/election/wire/codec.js';
-import { decodeJson, encodeJson } from '../../../src/transport/http/json-body.js';
-import { MESSAGES, payloads } from './corpus.js';
-import { mutateBytes } from './mutate-bytes.js';
-import { mutateJson } from './mutate-json.js';
-import type { Source } from './source.js';
-import type { OpenTarget, Target } from './target.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import type { Message, MessageKind } from '../../../src/base/messages.ts';
+import { decodeFrame, decodeMessage, encodeFrame, encodeMessage } from '../../../src/election/wire/codec.ts';
+import { decodeJson, encodeJson } from '../../../src/transport/http/json-body.ts';
+import { MESSAGES, payloads } from './corpus.ts';
+import { mutateBytes } from './mutate-bytes.ts';
+import { mutateJson } from './mutate-json.ts';
+import type { Source } from './source.ts';
+import type { OpenTarget, Target } from './target.ts';
 
 const KINDS: readonly MessageKind[] = [...new Set(MESSAGES.map(({ kind }) => kind))];
 /** A refusal is read by people, and said for every message that a stranger sends. */

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Message } from '../../../src/base/messages.js';
-import { parseNodeId } from '../../../src/base/names.js';
-import { encodeFrame, encodeMessage } from '../../../src/election/wire/codec.js';
+import type { Message } from '../../../src/base/messages.ts';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { encodeFrame, encodeMessage } from '../../../src/election/wire/codec.ts';
 
 const a = parseNodeId('a');
 const b = parseNodeId('b');

@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { Source } from './source.js';
-import type { OpenTarget, Surroundings, Target } from './target.js';
+import { Source } from './source.ts';
+import type { OpenTarget, Surroundings, Target } from './target.ts';
 
 export interface Plan {
   readonly seed: number;

@@ -1,17 +1,17 @@
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import type { GraftError } from '../../../src/base/errors.js';
-import type { Message } from '../../../src/base/messages.js';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { encodeMessage } from '../../../src/election/wire/codec.js';
-import { HttpRpcDriver } from '../../../src/transport/http/index.js';
-import { encodeJson } from '../../../src/transport/http/json-body.js';
-import { REJECTION_STATUS } from '../../../src/transport/http/protocol.js';
-import { MESSAGES } from './corpus.js';
-import { mutateBytes } from './mutate-bytes.js';
-import { mutateJson } from './mutate-json.js';
-import { chunked, exchange, statusesIn } from './raw-http.js';
-import type { Source } from './source.js';
-import type { OpenTarget, Target } from './target.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import type { Message } from '../../../src/base/messages.ts';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import { encodeMessage } from '../../../src/election/wire/codec.ts';
+import { HttpRpcDriver } from '../../../src/transport/http/index.ts';
+import { encodeJson } from '../../../src/transport/http/json-body.ts';
+import { REJECTION_STATUS } from '../../../src/transport/http/protocol.ts';
+import { MESSAGES } from './corpus.ts';
+import { mutateBytes } from './mutate-bytes.ts';
+import { mutateJson } from './mutate-json.ts';
+import { chunked, exchange, statusesIn } from './raw-http.ts';
+import type { Source } from './source.ts';
+import type { OpenTarget, Target } from './target.ts';
 
 const STATUSES = new Set<number>([200, 202, ...Object.values(REJECTION_STATUS)]);
 const ROUTES = [

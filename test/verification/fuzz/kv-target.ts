@@ -1,13 +1,13 @@
 import { deepStrictEqual, match } from 'node:assert/strict';
-import { KvAccess } from '../../../src/kv/server/kv-access.js';
-import { kvLimits } from '../../../src/kv/server/kv-limits.js';
-import { KvServer } from '../../../src/kv/server/kv-server.js';
-import { MapMachine } from '../../../src/map/map-machine.js';
-import { loneStore } from '../../support/lone-store.js';
-import { mutateBytes } from './mutate-bytes.js';
-import { chunked, exchange, statusesIn, withBody } from './raw-http.js';
-import type { Source } from './source.js';
-import type { OpenTarget, Target } from './target.js';
+import { KvAccess } from '../../../src/kv/server/kv-access.ts';
+import { kvLimits } from '../../../src/kv/server/kv-limits.ts';
+import { KvServer } from '../../../src/kv/server/kv-server.ts';
+import { MapMachine } from '../../../src/map/map-machine.ts';
+import { loneStore } from '../../support/lone-store.ts';
+import { mutateBytes } from './mutate-bytes.ts';
+import { chunked, exchange, statusesIn, withBody } from './raw-http.ts';
+import type { Source } from './source.ts';
+import type { OpenTarget, Target } from './target.ts';
 
 /** The statuses that a client can cause. Node.js itself answers with 417. */
 const STATUSES = new Set([200, 304, 400, 403, 404, 405, 408, 410, 412, 413, 417, 429, 431]);

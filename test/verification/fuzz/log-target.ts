@@ -3,16 +3,16 @@ import { createHash } from 'node:crypto';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { GraftError } from '../../../src/base/errors.js';
-import { isNodeId, parseNodeId } from '../../../src/base/names.js';
-import { FileLog } from '../../../src/election/storage/file-log.js';
-import { decodeLog, encodeLog } from '../../../src/election/storage/format.js';
-import type { DurableState } from '../../../src/election/storage/term-log.js';
-import { logFiles } from './corpus.js';
-import { mutateBytes } from './mutate-bytes.js';
-import { mutateJson } from './mutate-json.js';
-import type { Source } from './source.js';
-import type { OpenTarget, Surroundings, Target } from './target.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { isNodeId, parseNodeId } from '../../../src/base/names.ts';
+import { FileLog } from '../../../src/election/storage/file-log.ts';
+import { decodeLog, encodeLog } from '../../../src/election/storage/format.ts';
+import type { DurableState } from '../../../src/election/storage/term-log.ts';
+import { logFiles } from './corpus.ts';
+import { mutateBytes } from './mutate-bytes.ts';
+import { mutateJson } from './mutate-json.ts';
+import type { Source } from './source.ts';
+import type { OpenTarget, Surroundings, Target } from './target.ts';
 
 const REFUSALS = ['LOG_CORRUPT', 'LOG_TERM_TOO_LARGE'];
 /** One case in so many goes over the disk: the bytes decide, and files are slow. */

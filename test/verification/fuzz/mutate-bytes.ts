@@ -1,4 +1,4 @@
-import type { Source } from './source.js';
+import type { Source } from './source.ts';
 
 type Mutation = (bytes: Uint8Array, source: Source) => Uint8Array;
 

@@ -1,5 +1,5 @@
-import { mutateBytes } from './mutate-bytes.js';
-import type { Source } from './source.js';
+import { mutateBytes } from './mutate-bytes.ts';
+import type { Source } from './source.ts';
 
 /** Text that JSON.stringify would never write: numbers that are rounded, depth, keys twice, and what is not JSON at all. */
 const RAW_VALUES = [

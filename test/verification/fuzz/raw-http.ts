@@ -1,7 +1,7 @@
 // HTTP over bare sockets, since a real client would refuse to send most cases.
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import type { Source } from './source.js';
+import type { Source } from './source.ts';
 
 /** For the server to end a connection whose other side has said all that it will. */
 const ANSWER_LIMIT_MS = 30_000;

@@ -1,16 +1,16 @@
 import { deepStrictEqual } from 'node:assert/strict';
 import { freePort } from '../../../scripts/harness/ports.mjs';
-import type { GraftError } from '../../../src/base/errors.js';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import type { ReplicaMessage } from '../../../src/replica/core/replication/messages.js';
-import { openPeerChannel } from '../../../src/replica/peers/replica-channel.js';
-import { decodeReplicaMessage, encodeReplicaMessage } from '../../../src/replica/wire/codec.js';
-import { HttpRpcDriver } from '../../../src/transport/http/index.js';
-import { channelFrame, channelPayloads } from '../../../src/transport/http/protocol.js';
-import { mutateBytes } from './mutate-bytes.js';
-import { exchange, statusesIn, withBody } from './raw-http.js';
-import type { Source } from './source.js';
-import type { OpenTarget, Target } from './target.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import type { ReplicaMessage } from '../../../src/replica/core/replication/messages.ts';
+import { openPeerChannel } from '../../../src/replica/peers/replica-channel.ts';
+import { decodeReplicaMessage, encodeReplicaMessage } from '../../../src/replica/wire/codec.ts';
+import { HttpRpcDriver } from '../../../src/transport/http/index.ts';
+import { channelFrame, channelPayloads } from '../../../src/transport/http/protocol.ts';
+import { mutateBytes } from './mutate-bytes.ts';
+import { exchange, statusesIn, withBody } from './raw-http.ts';
+import type { Source } from './source.ts';
+import type { OpenTarget, Target } from './target.ts';
 
 const a = parseNodeId('a');
 const data = Uint8Array.of(1, 2, 3);

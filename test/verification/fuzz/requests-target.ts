@@ -1,15 +1,15 @@
 import { deepStrictEqual, ok } from 'node:assert';
 import { buffer } from 'node:stream/consumers';
-import { GraftError } from '../../../src/base/errors.js';
-import { BackupTransfers } from '../../../src/host/backup/backup-transfers.js';
-import { CallCodec } from '../../../src/host/calls/call-codec.js';
-import { CallServer } from '../../../src/host/calls/call-server.js';
-import { decodeSessionMessage, encodeSessionMessage } from '../../../src/host/wire/codec.js';
-import { decodeAdminResponse } from '../../../src/transport/control/admin.js';
-import { mutateBytes } from './mutate-bytes.js';
-import { mutateJson } from './mutate-json.js';
-import type { Source } from './source.js';
-import type { Target } from './target.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { BackupTransfers } from '../../../src/host/backup/backup-transfers.ts';
+import { CallCodec } from '../../../src/host/calls/call-codec.ts';
+import { CallServer } from '../../../src/host/calls/call-server.ts';
+import { decodeSessionMessage, encodeSessionMessage } from '../../../src/host/wire/codec.ts';
+import { decodeAdminResponse } from '../../../src/transport/control/admin.ts';
+import { mutateBytes } from './mutate-bytes.ts';
+import { mutateJson } from './mutate-json.ts';
+import type { Source } from './source.ts';
+import type { Target } from './target.ts';
 
 const GROUP = { name: 'tenant', number: 7 };
 const DATA = Buffer.from('a backup');

@@ -3,11 +3,11 @@
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { fuzz } from './fuzzer.js';
-import { httpTarget } from './http-target.js';
-import { kvTarget } from './kv-target.js';
-import { replicaTarget } from './replica-target.js';
-import { subjectsTarget } from './subjects-target.js';
+import { fuzz } from './fuzzer.ts';
+import { httpTarget } from './http-target.ts';
+import { kvTarget } from './kv-target.ts';
+import { replicaTarget } from './replica-target.ts';
+import { subjectsTarget } from './subjects-target.ts';
 
 const fixtures = fileURLToPath(new URL('../../fixtures/go-graft', import.meta.url));
 

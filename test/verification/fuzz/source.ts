@@ -1,4 +1,4 @@
-import { seededRandom } from '../../support/seeded-random.js';
+import { seededRandom } from '../../support/seeded-random.ts';
 
 /** Everything that one case draws: the same seed and case number, the same draws. */
 export class Source {

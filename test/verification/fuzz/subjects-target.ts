@@ -1,20 +1,20 @@
 import { connect, type NatsConnection } from 'nats';
-import { GraftError, type GraftErrorCode } from '../../../src/base/errors.js';
-import type { Message, MessageKind } from '../../../src/base/messages.js';
-import { senderOf } from '../../../src/base/messages.js';
-import { type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { Node } from '../../../src/election/node/node.js';
-import { MemoryLog } from '../../../src/election/storage/term-log.js';
-import { decodeMessage } from '../../../src/election/wire/codec.js';
-import { encodeQuestion } from '../../../src/transport/control/protocol.js';
-import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { ClusterSubjects, type ControlSubject, type MessageSubject } from '../../../src/transport/nats/subjects.js';
-import { isMachineDelay } from '../../support/machine-delays.js';
-import { payloads } from './corpus.js';
-import { mutateBytes } from './mutate-bytes.js';
-import { mutateJson } from './mutate-json.js';
-import type { Source } from './source.js';
-import type { OpenTarget, Surroundings, Target } from './target.js';
+import { GraftError, type GraftErrorCode } from '../../../src/base/errors.ts';
+import type { Message, MessageKind } from '../../../src/base/messages.ts';
+import { senderOf } from '../../../src/base/messages.ts';
+import { type NodeId, parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import { Node } from '../../../src/election/node/node.ts';
+import { MemoryLog } from '../../../src/election/storage/term-log.ts';
+import { decodeMessage } from '../../../src/election/wire/codec.ts';
+import { encodeQuestion } from '../../../src/transport/control/protocol.ts';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { ClusterSubjects, type ControlSubject, type MessageSubject } from '../../../src/transport/nats/subjects.ts';
+import { isMachineDelay } from '../../support/machine-delays.ts';
+import { payloads } from './corpus.ts';
+import { mutateBytes } from './mutate-bytes.ts';
+import { mutateJson } from './mutate-json.ts';
+import type { Source } from './source.ts';
+import type { OpenTarget, Surroundings, Target } from './target.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 /** Long enough that a busy machine changes no leader: whoever does here has fallen for something. */

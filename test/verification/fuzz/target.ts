@@ -1,4 +1,4 @@
-import type { Source } from './source.js';
+import type { Source } from './source.ts';
 
 /** What takes bytes from strangers, ready to be fed. */
 export interface OpenTarget extends AsyncDisposable {

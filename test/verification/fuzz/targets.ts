@@ -1,17 +1,17 @@
-import { CANARIES } from './canaries.js';
-import type { Target } from './target.js';
+import { CANARIES } from './canaries.ts';
+import type { Target } from './target.ts';
 
 /** Everything that takes bytes from strangers. Each is loaded on demand, since together they import most of the library. */
 const TARGETS: ReadonlyMap<string, () => Promise<Target>> = new Map([
-  ['codec', async () => (await import('./codec-target.js')).codecTarget],
-  ['log', async () => (await import('./log-target.js')).logTarget],
-  ['pool', async () => (await import('./pool-target.js')).poolTarget],
-  ['http', async () => (await import('./http-target.js')).httpTarget],
-  ['replica', async () => (await import('./replica-target.js')).replicaTarget],
-  ['bundle', async () => (await import('./bundle-target.js')).bundleTarget],
-  ['requests', async () => (await import('./requests-target.js')).requestsTarget],
-  ['kv', async () => (await import('./kv-target.js')).kvTarget],
-  ['subjects', async () => (await import('./subjects-target.js')).subjectsTarget],
+  ['codec', async () => (await import('./codec-target.ts')).codecTarget],
+  ['log', async () => (await import('./log-target.ts')).logTarget],
+  ['pool', async () => (await import('./pool-target.ts')).poolTarget],
+  ['http', async () => (await import('./http-target.ts')).httpTarget],
+  ['replica', async () => (await import('./replica-target.ts')).replicaTarget],
+  ['bundle', async () => (await import('./bundle-target.ts')).bundleTarget],
+  ['requests', async () => (await import('./requests-target.ts')).requestsTarget],
+  ['kv', async () => (await import('./kv-target.ts')).kvTarget],
+  ['subjects', async () => (await import('./subjects-target.ts')).subjectsTarget],
 ]);
 
 export const TARGET_NAMES: readonly string[] = [...TARGETS.keys()];

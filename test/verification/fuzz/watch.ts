@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
-import type { Finding, Fuzzed, Plan } from './fuzzer.js';
-import type { Surroundings } from './target.js';
-import type { Errand } from './worker.js';
+import type { Finding, Fuzzed, Plan } from './fuzzer.ts';
+import type { Surroundings } from './target.ts';
+import type { Errand } from './worker.ts';
 
 export interface Watched {
   readonly target: string;
@@ -16,7 +16,7 @@ export function watch({ target, surroundings, plan, hangMs }: Watched): Promise<
   const began = performance.now();
   const progress = new Int32Array(new SharedArrayBuffer(8));
   const errand: Errand = { target, surroundings, plan, progress };
-  const worker = new Worker(new URL('./worker.js', import.meta.url), { workerData: errand });
+  const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData: errand });
   return new Promise((resolve) => {
     let last = -1;
     const end = (fuzzed: Fuzzed) => {

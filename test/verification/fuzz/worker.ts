@@ -1,7 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import { fuzz, type Plan } from './fuzzer.js';
-import type { Surroundings } from './target.js';
-import { targetNamed } from './targets.js';
+import { fuzz, type Plan } from './fuzzer.ts';
+import type { Surroundings } from './target.ts';
+import { targetNamed } from './targets.ts';
 
 /** What {@link watch} hands to its thread. */
 export interface Errand {

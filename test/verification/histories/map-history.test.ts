@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { checkMapHistory, type MapAnswer, type MapOperation, type SeenEntry } from './map-history.js';
-import { checkWatchers, type WatchHistory } from './watch-history.js';
+import { checkMapHistory, type MapAnswer, type MapOperation, type SeenEntry } from './map-history.ts';
+import { checkWatchers, type WatchHistory } from './watch-history.ts';
 
 const options = { dueAt: ({ calledAt }: MapOperation, ttlMs: number) => calledAt + ttlMs };
 

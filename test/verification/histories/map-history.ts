@@ -1,5 +1,5 @@
 // The specification of a ReplicatedMap, as its clients see it. It shares no code with src/map.
-import { checkHistory, type HistoryOperation } from '../../../src/testing/linearizability.js';
+import { checkHistory, type HistoryOperation } from '../../../src/testing/linearizability.ts';
 
 /** A key as a client has read it. No two writes have the same value, so a value names the write that it comes from. */
 export interface SeenEntry {

@@ -1,7 +1,7 @@
 // Clients that use expiry, transactions and listing, for simulated and for real processes.
-import type { Rng } from '../../../src/base/random.js';
-import type { ReplicatedMap } from '../../../src/map/replicated-map.js';
-import type { Condition, MapAnswer, MapCall, SeenEntry } from './map-history.js';
+import type { Rng } from '../../../src/base/random.ts';
+import type { ReplicatedMap } from '../../../src/map/replicated-map.ts';
+import type { Condition, MapAnswer, MapCall, SeenEntry } from './map-history.ts';
 
 /** The keys of a group are few, so that clients meet on them. */
 const NAMES = ['a', 'b', 'c'];

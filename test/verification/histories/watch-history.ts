@@ -1,4 +1,4 @@
-import { type MapOperation, type SeenEntry, versionsOf, writesOf } from './map-history.js';
+import { type MapOperation, type SeenEntry, versionsOf, writesOf } from './map-history.ts';
 
 /** The changes of one command. A change without `value` removes its key. */
 export interface SeenChanges {

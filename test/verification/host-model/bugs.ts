@@ -1,30 +1,30 @@
-import type { GroupNumber, NodeId } from '../../../src/base/names.js';
+import type { GroupNumber, NodeId } from '../../../src/base/names.ts';
 import type {
   CatalogueCommand,
   CatalogueEntry,
   CatalogueResult,
   Listing,
-} from '../../../src/host/core/catalogue-records.js';
-import { CatalogueState } from '../../../src/host/core/catalogue-state.js';
-import { CopyDiagnosis } from '../../../src/host/core/copy-diagnosis.js';
-import { CopyRules } from '../../../src/host/core/copy-rules.js';
+} from '../../../src/host/core/catalogue-records.ts';
+import { CatalogueState } from '../../../src/host/core/catalogue-state.ts';
+import { CopyDiagnosis } from '../../../src/host/core/copy-diagnosis.ts';
+import { CopyRules } from '../../../src/host/core/copy-rules.ts';
 import {
   type DatabaseClaim,
   type DatabaseFacts,
   type DatabaseOwnership,
   DatabaseRules,
-} from '../../../src/host/core/database-rules.js';
-import type { LocalCopy, NameState } from '../../../src/host/core/host-io.js';
-import { LeaderRules } from '../../../src/host/core/leader-rules.js';
-import { RemovalRules } from '../../../src/host/core/removal-rules.js';
-import { RestoreRules } from '../../../src/host/core/restore-rules.js';
-import { targetOf } from '../../../src/host/core/target.js';
-import type { MemberStep } from '../../../src/replica/core/membership/membership-view.js';
-import { checkHosts } from './check.js';
-import { hostConfigurationNamed } from './configurations.js';
-import type { Mutation } from './machines.js';
-import { INVARIANTS } from './properties.js';
-import { NAME } from './state.js';
+} from '../../../src/host/core/database-rules.ts';
+import type { LocalCopy, NameState } from '../../../src/host/core/host-io.ts';
+import { LeaderRules } from '../../../src/host/core/leader-rules.ts';
+import { RemovalRules } from '../../../src/host/core/removal-rules.ts';
+import { RestoreRules } from '../../../src/host/core/restore-rules.ts';
+import { targetOf } from '../../../src/host/core/target.ts';
+import type { MemberStep } from '../../../src/replica/core/membership/membership-view.ts';
+import { checkHosts } from './check.ts';
+import { hostConfigurationNamed } from './configurations.ts';
+import type { Mutation } from './machines.ts';
+import { INVARIANTS } from './properties.ts';
+import { NAME } from './state.ts';
 
 /** The host's core without one of its conditions, and where the model finds the harm. */
 export interface HostBug {

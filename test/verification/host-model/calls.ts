@@ -1,16 +1,16 @@
-import type { CatalogueCommand } from '../../../src/host/core/catalogue-records.js';
-import type { HostFacts } from '../../../src/host/core/host-io.js';
+import type { CatalogueCommand } from '../../../src/host/core/catalogue-records.ts';
+import type { HostFacts } from '../../../src/host/core/host-io.ts';
 import {
   refillRefusal,
   removalRefusal,
   restoreRefusal,
   stalledRefill,
   upgradeRefusal,
-} from '../../../src/host/core/refusals.js';
-import { choiceOf } from '../../../src/host/core/target.js';
-import { foundGroup } from './raft.js';
-import { type Call, FOUNDING_STORAGE, type Host, idsOf, NAME, required } from './state.js';
-import type { Offer, World } from './world.js';
+} from '../../../src/host/core/refusals.ts';
+import { choiceOf } from '../../../src/host/core/target.ts';
+import { foundGroup } from './raft.ts';
+import { type Call, FOUNDING_STORAGE, type Host, idsOf, NAME, required } from './state.ts';
+import type { Offer, World } from './world.ts';
 
 // The calls of users, as src/host performs them: a read of the catalogue, the checks, and a proposal.
 

@@ -1,13 +1,13 @@
-import type { CheckedCovers } from '../cover-model/check.js';
-import type { Step } from '../model/cluster.js';
-import { explore, type Found } from '../model/explorer.js';
-import { GrowingNumbers } from '../model/growing-numbers.js';
-import type { Watcher } from '../model/watcher.js';
-import type { HostConfiguration } from './configurations.js';
-import { DatabasePaths } from './database-paths.js';
-import { END, HostCluster, PROGRESS } from './host-cluster.js';
-import type { Mutation } from './machines.js';
-import { INVARIANTS } from './properties.js';
+import type { CheckedCovers } from '../cover-model/check.ts';
+import type { Step } from '../model/cluster.ts';
+import { explore, type Found } from '../model/explorer.ts';
+import { GrowingNumbers } from '../model/growing-numbers.ts';
+import type { Watcher } from '../model/watcher.ts';
+import type { HostConfiguration } from './configurations.ts';
+import { DatabasePaths } from './database-paths.ts';
+import { END, HostCluster, PROGRESS } from './host-cluster.ts';
+import type { Mutation } from './machines.ts';
+import { INVARIANTS } from './properties.ts';
 
 export interface CheckedHosts extends Omit<CheckedCovers, 'configuration'> {
   readonly configuration: HostConfiguration;

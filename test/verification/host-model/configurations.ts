@@ -1,7 +1,7 @@
-import type { Operation } from './calls.js';
-import type { Fault } from './disturbances.js';
-import type { Situation } from './properties.js';
-import type { Activity } from './world.js';
+import type { Operation } from './calls.ts';
+import type { Fault } from './disturbances.ts';
+import type { Situation } from './properties.ts';
+import type { Activity } from './world.ts';
 
 export interface HostConfiguration {
   readonly name: string;

@@ -1,11 +1,11 @@
-import { type DatabaseOwnership, DatabaseRules } from '../../../src/host/core/database-rules.js';
-import type { Step, Visit } from '../model/cluster.js';
-import type { Explorable } from '../model/explorer.js';
-import { DISTURBANCE, END, PROGRESS } from './host-cluster.js';
-import { Interned } from './interned.js';
-import type { Mutation } from './machines.js';
-import { INVARIANTS, type Situation } from './properties.js';
-import { required } from './state.js';
+import { type DatabaseOwnership, DatabaseRules } from '../../../src/host/core/database-rules.ts';
+import type { Step, Visit } from '../model/cluster.ts';
+import type { Explorable } from '../model/explorer.ts';
+import { DISTURBANCE, END, PROGRESS } from './host-cluster.ts';
+import { Interned } from './interned.ts';
+import type { Mutation } from './machines.ts';
+import { INVARIANTS, type Situation } from './properties.ts';
+import { required } from './state.ts';
 
 const PROGRAMS = [true, false].flatMap((isSqlite) => [
   { isSqlite, hasId: false },

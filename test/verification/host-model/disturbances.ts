@@ -1,9 +1,9 @@
-import { commandOf, endCall } from './calls.js';
-import { offerElections } from './raft.js';
-import { commitCommand, outcomesOf } from './requests.js';
-import { close, endFlight, endProcess, erase } from './shell.js';
-import { HOSTS, type Host, idsOf, READ, required, votersOf } from './state.js';
-import type { Action, World } from './world.js';
+import { commandOf, endCall } from './calls.ts';
+import { offerElections } from './raft.ts';
+import { commitCommand, outcomesOf } from './requests.ts';
+import { close, endFlight, endProcess, erase } from './shell.ts';
+import { HOSTS, type Host, idsOf, READ, required, votersOf } from './state.ts';
+import type { Action, World } from './world.ts';
 
 // What users and faults do to the hosts. The hosts have to converge without any further step of these.
 

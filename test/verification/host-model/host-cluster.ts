@@ -1,16 +1,16 @@
-import type { NodeId } from '../../../src/base/names.js';
-import type { Step, Visit } from '../model/cluster.js';
-import type { Explorable } from '../model/explorer.js';
-import type { HostConfiguration } from './configurations.js';
-import { aftereffects, faultsIn, nextOperation } from './disturbances.js';
-import { Interned } from './interned.js';
-import { needsOperator, unfinishedWork, violationIn } from './invariants.js';
-import { Machines, type Mutation } from './machines.js';
-import { INVARIANTS } from './properties.js';
-import { catchUp, isBehind, offerGroupSteps } from './raft.js';
-import { applyEntry, offerHostSteps, startProcess } from './shell.js';
-import { type Group, HOSTS, type Host, newProcess, required, type Schedule, type Shared } from './state.js';
-import { type Action, type Activity, type Context, type Offer, World } from './world.js';
+import type { NodeId } from '../../../src/base/names.ts';
+import type { Step, Visit } from '../model/cluster.ts';
+import type { Explorable } from '../model/explorer.ts';
+import type { HostConfiguration } from './configurations.ts';
+import { aftereffects, faultsIn, nextOperation } from './disturbances.ts';
+import { Interned } from './interned.ts';
+import { needsOperator, unfinishedWork, violationIn } from './invariants.ts';
+import { Machines, type Mutation } from './machines.ts';
+import { INVARIANTS } from './properties.ts';
+import { catchUp, isBehind, offerGroupSteps } from './raft.ts';
+import { applyEntry, offerHostSteps, startProcess } from './shell.ts';
+import { type Group, HOSTS, type Host, newProcess, required, type Schedule, type Shared } from './state.ts';
+import { type Action, type Activity, type Context, type Offer, World } from './world.ts';
 
 /** The `outcome` of a step: the hosts' own progress, something done to them, or the end of a run. */
 export const [PROGRESS, DISTURBANCE, END] = [0, 1, 2];

@@ -1,5 +1,5 @@
-import { type Fields, isObject } from '../model/object-graph.js';
-import { required } from './state.js';
+import { type Fields, isObject } from '../model/object-graph.ts';
+import { required } from './state.ts';
 
 /** Gives values with the same JSON the same id, counting from 0. */
 export class Interned<T> {

@@ -1,8 +1,8 @@
-import type { GroupNumber, NodeId } from '../../../src/base/names.js';
-import type { Listing } from '../../../src/host/core/catalogue-records.js';
-import { isUnderReplicated } from '../../../src/host/core/target.js';
-import type { MemberRole } from '../../../src/replica/core/membership/membership-view.js';
-import { INVARIANTS } from './properties.js';
+import type { GroupNumber, NodeId } from '../../../src/base/names.ts';
+import type { Listing } from '../../../src/host/core/catalogue-records.ts';
+import { isUnderReplicated } from '../../../src/host/core/target.ts';
+import type { MemberRole } from '../../../src/replica/core/membership/membership-view.ts';
+import { INVARIANTS } from './properties.ts';
 import {
   FOUNDING_STORAGE,
   type Group,
@@ -12,8 +12,8 @@ import {
   NAME,
   required,
   votersOf,
-} from './state.js';
-import type { World } from './world.js';
+} from './state.ts';
+import type { World } from './world.ts';
 
 // The invariants use the true state of groups and disks, and none of the core's rules.
 

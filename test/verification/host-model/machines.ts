@@ -1,11 +1,11 @@
-import { GraftError } from '../../../src/base/errors.js';
-import type { GroupNumber, NodeId } from '../../../src/base/names.js';
-import type { CatalogueCommand } from '../../../src/host/core/catalogue-records.js';
-import { CatalogueState } from '../../../src/host/core/catalogue-state.js';
-import { CopyDiagnosis } from '../../../src/host/core/copy-diagnosis.js';
-import { CopyRules } from '../../../src/host/core/copy-rules.js';
-import type { DatabaseRules } from '../../../src/host/core/database-rules.js';
-import { HostCore } from '../../../src/host/core/host-core.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import type { GroupNumber, NodeId } from '../../../src/base/names.ts';
+import type { CatalogueCommand } from '../../../src/host/core/catalogue-records.ts';
+import { CatalogueState } from '../../../src/host/core/catalogue-state.ts';
+import { CopyDiagnosis } from '../../../src/host/core/copy-diagnosis.ts';
+import { CopyRules } from '../../../src/host/core/copy-rules.ts';
+import type { DatabaseRules } from '../../../src/host/core/database-rules.ts';
+import { HostCore } from '../../../src/host/core/host-core.ts';
 import type {
   ClusterState,
   HostCoreOptions,
@@ -14,14 +14,14 @@ import type {
   HostInput,
   HostRequest,
   NameState,
-} from '../../../src/host/core/host-io.js';
-import { LeaderRules } from '../../../src/host/core/leader-rules.js';
-import { PlacementRules } from '../../../src/host/core/placement-rules.js';
-import { RemovalRules } from '../../../src/host/core/removal-rules.js';
-import { RestoreRules } from '../../../src/host/core/restore-rules.js';
-import { PairTable } from '../model/pair-table.js';
-import { Interned } from './interned.js';
-import { type Configuration, NAME } from './state.js';
+} from '../../../src/host/core/host-io.ts';
+import { LeaderRules } from '../../../src/host/core/leader-rules.ts';
+import { PlacementRules } from '../../../src/host/core/placement-rules.ts';
+import { RemovalRules } from '../../../src/host/core/removal-rules.ts';
+import { RestoreRules } from '../../../src/host/core/restore-rules.ts';
+import { PairTable } from '../model/pair-table.ts';
+import { Interned } from './interned.ts';
+import { type Configuration, NAME } from './state.ts';
 
 const REAL_CLASSES = { CatalogueState, CopyDiagnosis, CopyRules, LeaderRules, RestoreRules, RemovalRules };
 /** The classes that a mutant replaces. */

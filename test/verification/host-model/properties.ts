@@ -1,4 +1,4 @@
-import type { CatalogueCommand } from '../../../src/host/core/catalogue-records.js';
+import type { CatalogueCommand } from '../../../src/host/core/catalogue-records.ts';
 
 /** What must hold in every run. */
 export const INVARIANTS = {

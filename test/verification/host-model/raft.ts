@@ -1,6 +1,6 @@
-import type { GroupNumber, NodeId } from '../../../src/base/names.js';
-import type { MemberStep } from '../../../src/replica/core/membership/membership-view.js';
-import { checkLostVote } from './invariants.js';
+import type { GroupNumber, NodeId } from '../../../src/base/names.ts';
+import type { MemberStep } from '../../../src/replica/core/membership/membership-view.ts';
+import { checkLostVote } from './invariants.ts';
 import {
   type Configuration,
   type Group,
@@ -12,8 +12,8 @@ import {
   NAME,
   required,
   votersOf,
-} from './state.js';
-import type { Offer, World } from './world.js';
+} from './state.ts';
+import type { Offer, World } from './world.ts';
 
 // A group's Raft, reduced to what rules 34 to 39 of docs/internals/replication.md guarantee.
 

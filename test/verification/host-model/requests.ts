@@ -1,9 +1,9 @@
-import type { CatalogueCommand } from '../../../src/host/core/catalogue-records.js';
-import { checkCommittedRestore, checkPlannedChange } from './invariants.js';
-import { INVARIANTS } from './properties.js';
-import { foundGroup, outcomesOfStep } from './raft.js';
-import { HOSTS, holdsForMajority, NAME, required } from './state.js';
-import type { World } from './world.js';
+import type { CatalogueCommand } from '../../../src/host/core/catalogue-records.ts';
+import { checkCommittedRestore, checkPlannedChange } from './invariants.ts';
+import { INVARIANTS } from './properties.ts';
+import { foundGroup, outcomesOfStep } from './raft.ts';
+import { HOSTS, holdsForMajority, NAME, required } from './state.ts';
+import type { World } from './world.ts';
 
 /** Makes a request take effect. @returns whether it has succeeded. */
 type Outcome = (next: World) => boolean;

@@ -1,9 +1,9 @@
-import type { GroupNumber } from '../../../src/base/names.js';
-import type { Retry } from '../../../src/host/core/host-io.js';
-import { continueCall, endCall, offerRestoreSteps } from './calls.js';
-import { INVARIANTS } from './properties.js';
-import { closeReplica } from './raft.js';
-import { outcomesOf } from './requests.js';
+import type { GroupNumber } from '../../../src/base/names.ts';
+import type { Retry } from '../../../src/host/core/host-io.ts';
+import { continueCall, endCall, offerRestoreSteps } from './calls.ts';
+import { INVARIANTS } from './properties.ts';
+import { closeReplica } from './raft.ts';
+import { outcomesOf } from './requests.ts';
 import {
   type Flight,
   FOUNDING_STORAGE,
@@ -14,8 +14,8 @@ import {
   READ,
   required,
   type Task,
-} from './state.js';
-import type { Offer, World } from './world.js';
+} from './state.ts';
+import type { Offer, World } from './world.ts';
 
 // What src/host does around the core. Each effect completes in a step of its own, so a crash can come between any two.
 

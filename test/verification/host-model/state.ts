@@ -1,6 +1,6 @@
-import { type GroupNumber, type NodeId, parseNodeId } from '../../../src/base/names.js';
-import type { HostRequest } from '../../../src/host/core/host-io.js';
-import type { MemberRole } from '../../../src/replica/core/membership/membership-view.js';
+import { type GroupNumber, type NodeId, parseNodeId } from '../../../src/base/names.ts';
+import type { HostRequest } from '../../../src/host/core/host-io.ts';
+import type { MemberRole } from '../../../src/replica/core/membership/membership-view.ts';
 
 // The state of the host model. A step works on shallow copies of its parts, so everything inside a part is immutable.
 

@@ -1,9 +1,9 @@
-import type { HostVitals } from '../../../src/base/host-vitals.js';
-import { faultOf } from '../../../src/host/core/condition.js';
-import { type CopySymptoms, stuckAmong } from '../../../src/host/core/copy-diagnosis.js';
-import { NO_FOOTPRINT } from '../../../src/host/core/room.js';
-import { type Host, NAME } from './state.js';
-import type { World } from './world.js';
+import type { HostVitals } from '../../../src/base/host-vitals.ts';
+import { faultOf } from '../../../src/host/core/condition.ts';
+import { type CopySymptoms, stuckAmong } from '../../../src/host/core/copy-diagnosis.ts';
+import { NO_FOOTPRINT } from '../../../src/host/core/room.ts';
+import { type Host, NAME } from './state.ts';
+import type { World } from './world.ts';
 
 // What HostMonitor does, with the real diagnosis. Vitals reach all hosts at once, disks work, and copies have no size.
 

@@ -1,7 +1,7 @@
-import { serveJobs } from '../model/jobs.js';
-import { progressOf } from '../model/report.js';
-import { checkHosts } from './check.js';
-import { hostConfigurationNamed } from './configurations.js';
+import { serveJobs } from '../model/jobs.ts';
+import { progressOf } from '../model/report.ts';
+import { checkHosts } from './check.ts';
+import { hostConfigurationNamed } from './configurations.ts';
 
 serveJobs(({ name, mostStates }) =>
   checkHosts(hostConfigurationNamed(name), { mostStates, onProgress: progressOf(name) }),

@@ -1,12 +1,12 @@
-import type { GroupNumber, NodeId } from '../../../src/base/names.js';
-import { isDown } from '../../../src/host/core/condition.js';
-import type { HostEffect, HostFacts, HostInput, HostRequest, NameEvent } from '../../../src/host/core/host-io.js';
-import type { MembershipView } from '../../../src/replica/core/membership/membership-view.js';
-import type { Operation } from './calls.js';
-import type { Interned } from './interned.js';
-import { checkRemoval } from './invariants.js';
-import type { Catalogue, Machines } from './machines.js';
-import { INVARIANTS, type Situation } from './properties.js';
+import type { GroupNumber, NodeId } from '../../../src/base/names.ts';
+import { isDown } from '../../../src/host/core/condition.ts';
+import type { HostEffect, HostFacts, HostInput, HostRequest, NameEvent } from '../../../src/host/core/host-io.ts';
+import type { MembershipView } from '../../../src/replica/core/membership/membership-view.ts';
+import type { Operation } from './calls.ts';
+import type { Interned } from './interned.ts';
+import { checkRemoval } from './invariants.ts';
+import type { Catalogue, Machines } from './machines.ts';
+import { INVARIANTS, type Situation } from './properties.ts';
 import {
   type Configuration,
   FOUNDING_STORAGE,
@@ -21,8 +21,8 @@ import {
   type Schedule,
   type Shared,
   type StoredCopy,
-} from './state.js';
-import { vitalsOf } from './vitals.js';
+} from './state.ts';
+import { vitalsOf } from './vitals.ts';
 
 /** What all states of one exploration have in common. */
 export interface Context {

@@ -1,7 +1,7 @@
 // Rule 15, last sentence: a Node node that was left in its default mode next to plain peers (the model) says what to set
 // and does no harm.
 import { expect, onTestFailed, test } from 'vitest';
-import { MixedCluster, type Mode, type Process } from './mixed-cluster.js';
+import { MixedCluster, type Mode, type Process } from './mixed-cluster.ts';
 
 /** How many terms it has told of. */
 const termsOf = ({ entries }: Process): number => entries.filter(({ kind }) => kind === 'term').length;

@@ -1,8 +1,8 @@
 // Rule 15: a leader of either kind is killed, and whoever survives takes over. Plain peers are the model
 // (plain-graft.mjs).
 import { expect, onTestFailed, test } from 'vitest';
-import { MixedCluster } from './mixed-cluster.js';
-import { PlainPeer } from './plain-peer.js';
+import { MixedCluster } from './mixed-cluster.ts';
+import { PlainPeer } from './plain-peer.ts';
 
 /** A failover takes some 0.6 to 1.2 s, and twice that after a split vote; the machine may be busy. */
 const GAP_LIMIT_MS = 10_000;

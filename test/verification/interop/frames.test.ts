@@ -3,10 +3,10 @@
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import type { Message } from '../../../src/base/messages.js';
-import { parseNodeId } from '../../../src/base/names.js';
-import { decodeMessage, encodeFrame, encodeMessage } from '../../../src/election/wire/codec.js';
-import { fromHex, readGoFrames, toHex } from '../../election/wire/fixtures.js';
+import type { Message } from '../../../src/base/messages.ts';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { decodeMessage, encodeFrame, encodeMessage } from '../../../src/election/wire/codec.ts';
+import { fromHex, readGoFrames, toHex } from '../../election/wire/fixtures.ts';
 
 interface Answer {
   readonly fields?: Readonly<Record<string, unknown>>;

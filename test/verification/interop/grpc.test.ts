@@ -6,11 +6,11 @@ import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ReservedPorts } from '../../../scripts/harness/ports.mjs';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import { ChanHandler, MemoryLog, Node } from '../../../src/index.js';
-import { ReplicatedMap } from '../../../src/replica/index.js';
-import { type GrpcDriverOptions, GrpcRpcDriver } from '../../../src/transport/grpc/index.js';
-import { temporaryFiles } from '../../support/temporary-files.js';
-import { Authority } from '../../transport/http/certificates.js';
+import { ChanHandler, MemoryLog, Node } from '../../../src/index.ts';
+import { ReplicatedMap } from '../../../src/replica/index.ts';
+import { type GrpcDriverOptions, GrpcRpcDriver } from '../../../src/transport/grpc/index.ts';
+import { temporaryFiles } from '../../support/temporary-files.ts';
+import { Authority } from '../../transport/http/certificates.ts';
 
 const PROTO = fileURLToPath(new URL('../../../proto', import.meta.url));
 const SECRET = 'the-secret-of-the-cluster';

@@ -2,12 +2,12 @@
 // replicas have seen while processes were killed, stopped and cut off (go/histories).
 import { expect, test } from 'vitest';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import type { Rng } from '../../../src/base/random.js';
-import { checkRegisters, type RegisterOperation, seededRng } from '../../../src/testing/index.js';
-import { ChaosProcess } from '../chaos/chaos-process.js';
-import { LEADER } from '../chaos/fault.js';
-import { drawCast, drawSchedule } from '../chaos/schedule.js';
-import { operationsIn } from '../processes/replicas/client-entries.js';
+import type { Rng } from '../../../src/base/random.ts';
+import { checkRegisters, type RegisterOperation, seededRng } from '../../../src/testing/index.ts';
+import { ChaosProcess } from '../chaos/chaos-process.ts';
+import { LEADER } from '../chaos/fault.ts';
+import { drawCast, drawSchedule } from '../chaos/schedule.ts';
+import { operationsIn } from '../processes/replicas/client-entries.ts';
 
 /** Long enough for most kinds of faults to come up. */
 const MINUTES = 0.4;

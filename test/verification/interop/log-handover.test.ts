@@ -1,8 +1,8 @@
 // A log goes from a plain peer to a Node.js node and back (docs/internals/election.md, section 5). The plain peer is the model.
 // test/election/storage/envelope.test.ts takes over files that Go graft really wrote.
 import { expect, test } from 'vitest';
-import { INTEROP, MixedCluster } from './mixed-cluster.js';
-import { PlainPeer } from './plain-peer.js';
+import { INTEROP, MixedCluster } from './mixed-cluster.ts';
+import { PlainPeer } from './plain-peer.ts';
 
 /** Nobody campaigns within the test: what the log held is what is shown. */
 const PATIENT = { electionTimeoutMinMs: 120_000, electionTimeoutMaxMs: 240_000 };

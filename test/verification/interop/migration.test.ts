@@ -1,10 +1,10 @@
 // docs/operations/migrating-from-go.md, step by step. The peers that are migrated from are the model (plain-graft.mjs).
 import { readFile } from 'node:fs/promises';
 import { expect, onTestFailed, test, vi } from 'vitest';
-import { decodeLog } from '../../../src/election/storage/format.js';
-import { withoutMachineDelays } from '../../support/machine-delays.js';
-import { INTEROP, MixedCluster, type Mode } from './mixed-cluster.js';
-import { PlainPeer } from './plain-peer.js';
+import { decodeLog } from '../../../src/election/storage/format.ts';
+import { withoutMachineDelays } from '../../support/machine-delays.ts';
+import { INTEROP, MixedCluster, type Mode } from './mixed-cluster.ts';
+import { PlainPeer } from './plain-peer.ts';
 
 /** A failover takes some 0.6 to 1.2 s, step 3 the start of three processes besides; the machine may be busy. */
 const GAP_LIMIT_MS = 20_000;

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { decodeLog } from '../../../src/election/storage/format.js';
-import type { Timings } from '../../../src/index.js';
-import { type Sighting, spansOfAnswers, violations } from '../processes/history.js';
-import { Member } from '../processes/member.js';
-import { transcript } from '../processes/transcript.js';
-import { PlainPeer } from './plain-peer.js';
+import { decodeLog } from '../../../src/election/storage/format.ts';
+import type { Timings } from '../../../src/index.ts';
+import { type Sighting, spansOfAnswers, violations } from '../processes/history.ts';
+import { Member } from '../processes/member.ts';
+import { transcript } from '../processes/transcript.ts';
+import { PlainPeer } from './plain-peer.ts';
 
 /** Generous: a cluster leads after some 1.5 s, but the machine may be busy. */
 const LIMIT_MS = 30_000;

@@ -2,10 +2,10 @@
 // page cannot claim more than is so. Plain peers are the model (plain-graft.mjs).
 import { writeFile } from 'node:fs/promises';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
-import { encodeLog } from '../../../src/election/storage/format.js';
-import { TcpProxy } from '../../transport/nats/tcp-proxy.js';
-import { violations } from '../processes/history.js';
-import { INTEROP, MixedCluster, type Mode, type Process } from './mixed-cluster.js';
+import { encodeLog } from '../../../src/election/storage/format.ts';
+import { TcpProxy } from '../../transport/nats/tcp-proxy.ts';
+import { violations } from '../processes/history.ts';
+import { INTEROP, MixedCluster, type Mode, type Process } from './mixed-cluster.ts';
 
 const DEFAULT: Mode = { kind: 'default', voters: ['a', 'b', 'c'] };
 

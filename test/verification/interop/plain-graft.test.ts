@@ -8,10 +8,10 @@ import { connect, type NatsConnection } from 'nats';
 import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { decodeLog } from '../../../src/election/storage/format.js';
-import { scratchDirectory } from '../../storage/scratch.js';
-import { CLUSTER } from './mixed-cluster.js';
-import { type PlainGraftOptions, PlainPeer, type PlainState } from './plain-peer.js';
+import { decodeLog } from '../../../src/election/storage/format.ts';
+import { scratchDirectory } from '../../support/temporary-files.ts';
+import { CLUSTER } from './mixed-cluster.ts';
+import { type PlainGraftOptions, PlainPeer, type PlainState } from './plain-peer.ts';
 
 interface Message {
   readonly type: string;
@@ -58,7 +58,7 @@ afterAll(() => server.stop());
 
 /** Its log is a copy of the fixture, if one is named. */
 async function startPeer(log: string | undefined, options: Partial<PlainGraftOptions> = {}): Promise<PlainPeer> {
-  const path = join(await scratchDirectory(), 'graft.log');
+  const path = join(scratchDirectory(), 'graft.log');
   if (log !== undefined) await copyFile(fixture(log), path);
   const peer = new PlainPeer('plain', { cluster: CLUSTER, size: 3, servers: server.url, log: path, ...options });
   onTestFinished(() => peer.kill());

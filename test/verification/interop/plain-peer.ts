@@ -1,8 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import type { NatsConnection } from 'nats';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import type { Entry } from '../processes/entries.js';
-import type { Life } from '../processes/history.js';
+import type { Entry } from '../processes/entries.ts';
+import type { Life } from '../processes/history.ts';
 
 const program = fileURLToPath(new URL('plain-graft.mjs', import.meta.url));
 

@@ -2,11 +2,11 @@
 // the model.
 import { connect, type NatsConnection } from 'nats';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { MemoryLog } from '../../../src/election/storage/term-log.js';
-import { decodeMessage } from '../../../src/election/wire/codec.js';
-import { Node, type NodeOptions } from '../../../src/index.js';
-import { NatsRpcDriver } from '../../../src/transport/nats/index.js';
-import { CLUSTER, MixedCluster } from './mixed-cluster.js';
+import { MemoryLog } from '../../../src/election/storage/term-log.ts';
+import { decodeMessage } from '../../../src/election/wire/codec.ts';
+import { Node, type NodeOptions } from '../../../src/index.ts';
+import { NatsRpcDriver } from '../../../src/transport/nats/index.ts';
+import { CLUSTER, MixedCluster } from './mixed-cluster.ts';
 
 const LIMIT = { timeout: 20_000 };
 

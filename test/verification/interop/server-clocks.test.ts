@@ -1,8 +1,8 @@
 // Pools on JetStream whose servers have clocks that are far apart. No clock of a server has a part in a lease
 // (docs/internals/pools.md, rule J2), so it must not matter which of them takes the writes.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { joinAndLead, watchLeases } from '../../pool/buckets/jetstream/members.js';
-import { JetstreamCluster } from '../../support/jetstream-cluster.js';
+import { joinAndLead, watchLeases } from '../../pool/buckets/jetstream/members.ts';
+import { JetstreamCluster } from '../../support/jetstream-cluster.ts';
 
 const LIMIT = { timeout: 60_000 };
 const STREAM = 'KV_graft-pools';

@@ -1,7 +1,7 @@
 // A plain peer answers no status request, so only its followers can say that it leads.
 import { expect, test } from 'vitest';
-import { graftHere } from '../../cli/graft-here.js';
-import { CLUSTER, INTEROP, MixedCluster } from './mixed-cluster.js';
+import { graftHere } from '../../cli/graft-here.ts';
+import { CLUSTER, INTEROP, MixedCluster } from './mixed-cluster.ts';
 
 test('graft status names a plain peer that leads, and reports its death before the follower has noticed it', async () => {
   await using cluster = await MixedCluster.start(3);

@@ -3,8 +3,8 @@
  * restarts of its peers, terms and ids that somebody made up as after a hundred.
  */
 import { describe, expect, test } from 'vitest';
-import type { Message } from '../../../src/base/messages.js';
-import type { Effect } from '../../../src/election/core/effects.js';
+import type { Message } from '../../../src/base/messages.ts';
+import type { Effect } from '../../../src/election/core/effects.ts';
 import {
   heartbeat,
   heartbeatResponse,
@@ -16,9 +16,9 @@ import {
   timeoutNow,
   voteGrant,
   voteRequest,
-} from '../../election/core/electors.js';
-import { graphSize } from './graph-size.js';
-import { Elector } from './opened-model.js';
+} from '../../election/core/electors.ts';
+import { graphSize } from './graph-size.ts';
+import { Elector } from './opened-model.ts';
 
 const ROUNDS = 1_000;
 /** Lists that are bounded are full long before. */

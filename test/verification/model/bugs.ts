@@ -1,7 +1,7 @@
-import type { Outcome } from '../../../src/election/core/effects.js';
-import { Elector } from '../../../src/election/core/elector.js';
-import type { Input } from '../../../src/election/core/inputs.js';
-import { VoterState } from '../../../src/election/core/voter-state.js';
+import type { Outcome } from '../../../src/election/core/effects.ts';
+import { Elector } from '../../../src/election/core/elector.ts';
+import type { Input } from '../../../src/election/core/inputs.ts';
+import { VoterState } from '../../../src/election/core/voter-state.ts';
 import {
   electorWith,
   WithLeaseDuringTransfer,
@@ -25,16 +25,16 @@ import {
   WithVotesFromMemory,
   WithVotesNotStoodBy,
   WithVotesTakenForPromises,
-} from '../../election/core/mutants/without.js';
+} from '../../election/core/mutants/without.ts';
 import {
   WithGrantBeforeWrite,
   WithGrantsPresumed,
   WithStoredGrantIgnored,
   WithStoredGrantLoweredEarly,
   WithVoteGrantsPresumed,
-} from '../../election/core/mutants/without-grants.js';
-import { WithOldRoundKept } from '../../election/core/mutants/without-rounds.js';
-import type { MakeElector } from './opened-elector.js';
+} from '../../election/core/mutants/without-grants.ts';
+import { WithOldRoundKept } from '../../election/core/mutants/without-rounds.ts';
+import type { MakeElector } from './opened-elector.ts';
 
 /** A voter state that waits for its former self for ever. */
 class AbandonedVoterState extends VoterState {

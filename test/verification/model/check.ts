@@ -1,12 +1,12 @@
-import { Elector } from '../../../src/election/core/elector.js';
-import { Cluster } from './cluster.js';
-import type { Configuration } from './configuration.js';
-import { Continuation } from './continuation.js';
-import { type Exploration, explore, type Found } from './explorer.js';
-import type { MakeElector } from './opened-elector.js';
-import { Reachability, type ReachabilityCounts } from './reachability.js';
-import { Reached, type ReachedCounts, unreached } from './reached.js';
-import { type Story, tell } from './story.js';
+import { Elector } from '../../../src/election/core/elector.ts';
+import { Cluster } from './cluster.ts';
+import type { Configuration } from './configuration.ts';
+import { Continuation } from './continuation.ts';
+import { type Exploration, explore, type Found } from './explorer.ts';
+import type { MakeElector } from './opened-elector.ts';
+import { Reachability, type ReachabilityCounts } from './reachability.ts';
+import { Reached, type ReachedCounts, unreached } from './reached.ts';
+import { type Story, tell } from './story.ts';
 
 /** What the exploration of one configuration came to. */
 export interface Checked extends Omit<Exploration, 'violation'> {

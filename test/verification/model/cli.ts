@@ -1,39 +1,39 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { Elector } from '../../../src/election/core/elector.js';
-import { COVER_BUGS, type CoverBug, findCoverBug } from '../cover-model/bugs.js';
-import type { CheckedCovers } from '../cover-model/check.js';
-import { COVER_CONFIGURATIONS, isCoverConfiguration } from '../cover-model/configurations.js';
-import { findHostBug, HOST_BUGS, type HostBug } from '../host-model/bugs.js';
-import type { CheckedHosts } from '../host-model/check.js';
-import { HOST_CONFIGURATIONS, isHostConfiguration } from '../host-model/configurations.js';
-import { POOL_BUGS, type PoolBug, poolBugNamed } from '../pool-model/bugs.js';
-import type { CheckedPool } from '../pool-model/check.js';
+import { Elector } from '../../../src/election/core/elector.ts';
+import { COVER_BUGS, type CoverBug, findCoverBug } from '../cover-model/bugs.ts';
+import type { CheckedCovers } from '../cover-model/check.ts';
+import { COVER_CONFIGURATIONS, isCoverConfiguration } from '../cover-model/configurations.ts';
+import { findHostBug, HOST_BUGS, type HostBug } from '../host-model/bugs.ts';
+import type { CheckedHosts } from '../host-model/check.ts';
+import { HOST_CONFIGURATIONS, isHostConfiguration } from '../host-model/configurations.ts';
+import { POOL_BUGS, type PoolBug, poolBugNamed } from '../pool-model/bugs.ts';
+import type { CheckedPool } from '../pool-model/check.ts';
 import {
   isPoolConfiguration,
   LARGE_POOL_CONFIGURATIONS,
   POOL_CONFIGURATIONS,
   poolConfigurationNamed,
-} from '../pool-model/configurations.js';
-import { findPoolBug, reachedTable, tellPoolAgain } from '../pool-model/report.js';
-import type { PoolStory } from '../pool-model/story.js';
-import { findReplicaBug, REPLICA_MODEL_BUGS, type ReplicaBug } from '../replica-model/bugs.js';
-import type { CheckedReplicas } from '../replica-model/check.js';
+} from '../pool-model/configurations.ts';
+import { findPoolBug, reachedTable, tellPoolAgain } from '../pool-model/report.ts';
+import type { PoolStory } from '../pool-model/story.ts';
+import { findReplicaBug, REPLICA_MODEL_BUGS, type ReplicaBug } from '../replica-model/bugs.ts';
+import type { CheckedReplicas } from '../replica-model/check.ts';
 import {
   isReplicaConfiguration,
   LARGE_REPLICA_CONFIGURATIONS,
   REPLICA_CONFIGURATIONS,
-} from '../replica-model/configurations.js';
-import { BUGS, type Bug, bugNamed } from './bugs.js';
-import { type Checked, check } from './check.js';
-import { CI_CONFIGURATIONS, configurationNamed, LARGE_CONFIGURATIONS } from './configurations.js';
-import type { Harm } from './explorer.js';
-import { exploreAll, type Job } from './jobs.js';
-import type { MakeElector } from './opened-elector.js';
-import { confirms, needsMutant, replay } from './replay.js';
-import { grouped, table } from './report.js';
-import type { Story } from './story.js';
+} from '../replica-model/configurations.ts';
+import { BUGS, type Bug, bugNamed } from './bugs.ts';
+import { type Checked, check } from './check.ts';
+import { CI_CONFIGURATIONS, configurationNamed, LARGE_CONFIGURATIONS } from './configurations.ts';
+import type { Harm } from './explorer.ts';
+import { exploreAll, type Job } from './jobs.ts';
+import type { MakeElector } from './opened-elector.ts';
+import { confirms, needsMutant, replay } from './replay.ts';
+import { grouped, table } from './report.ts';
+import type { Story } from './story.ts';
 
 const HELP = `npm run model -- --ci                  every small configuration, to the end
 npm run model -- --config NAME         one of them; may be repeated; see --list
@@ -59,11 +59,16 @@ const FLAGS = {
   replay: { type: 'string' },
   list: { type: 'boolean' },
   states: { type: 'string' },
+  help: { type: 'boolean', short: 'h' },
 } as const;
 
 /** Runs the command line. @returns the exit code. */
 export async function main(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({ args: [...args], options: FLAGS });
+  if (values.help) {
+    console.log(HELP);
+    return 0;
+  }
   if (values.list) return list();
   if (values.bugs) return findBugs([...BUGS, ...POOL_BUGS, ...COVER_BUGS, ...HOST_BUGS, ...REPLICA_MODEL_BUGS]);
   if (values.bug !== undefined) {
@@ -97,14 +102,14 @@ export async function main(args: readonly string[]): Promise<number> {
   const atOnce = Number(values.jobs ?? Math.min(MOST_JOBS, availableParallelism()));
   const jobsFor = (some: readonly string[]): readonly Job[] => some.map((name) => ({ name, mostStates }));
   const began = performance.now();
-  const checked = await exploreAll<Checked>(new URL('./worker.js', import.meta.url), jobsFor(nodes), atOnce);
-  const poolWorker = new URL('../pool-model/worker.js', import.meta.url);
+  const checked = await exploreAll<Checked>(new URL('./worker.ts', import.meta.url), jobsFor(nodes), atOnce);
+  const poolWorker = new URL('../pool-model/worker.ts', import.meta.url);
   const checkedPools = await exploreAll<CheckedPool>(poolWorker, jobsFor(pools), atOnce);
-  const replicaWorker = new URL('../replica-model/worker.js', import.meta.url);
+  const replicaWorker = new URL('../replica-model/worker.ts', import.meta.url);
   const checkedReplicas = await exploreAll<CheckedReplicas>(replicaWorker, jobsFor(replicas), atOnce);
-  const coverWorker = new URL('../cover-model/worker.js', import.meta.url);
+  const coverWorker = new URL('../cover-model/worker.ts', import.meta.url);
   const checkedCovers = await exploreAll<CheckedCovers>(coverWorker, jobsFor(covers), atOnce);
-  const hostWorker = new URL('../host-model/worker.js', import.meta.url);
+  const hostWorker = new URL('../host-model/worker.ts', import.meta.url);
   const checkedHosts = await exploreAll<CheckedHosts>(hostWorker, jobsFor(hosts), atOnce);
   const all = [...checked, ...checkedPools, ...checkedReplicas, ...checkedCovers, ...checkedHosts];
   console.log(`${table(COUNTED, all.map(countsOf))}\n`);

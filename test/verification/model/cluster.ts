@@ -1,14 +1,14 @@
-import type { Configuration, PreludeStep } from './configuration.js';
-import type { Explorable } from './explorer.js';
-import { Histories } from './history.js';
-import { type MachineStep, Machines, MESSAGE, RESTART, TICK, TRANSFER, WAKE, WRITTEN } from './machines.js';
-import { Network } from './network.js';
-import { notesOf, overlap } from './observations.js';
-import type { MakeElector } from './opened-elector.js';
-import { PairTable } from './pair-table.js';
-import { copyWords } from './state-store.js';
-import { StepCache, type Tally } from './step-cache.js';
-import { Symmetry } from './symmetry.js';
+import type { Configuration, PreludeStep } from './configuration.ts';
+import type { Explorable } from './explorer.ts';
+import { Histories } from './history.ts';
+import { type MachineStep, Machines, MESSAGE, RESTART, TICK, TRANSFER, WAKE, WRITTEN } from './machines.ts';
+import { Network } from './network.ts';
+import { notesOf, overlap } from './observations.ts';
+import type { MakeElector } from './opened-elector.ts';
+import { PairTable } from './pair-table.ts';
+import { copyWords } from './state-store.ts';
+import { StepCache, type Tally } from './step-cache.ts';
+import { Symmetry } from './symmetry.ts';
 
 /** One step of the whole cluster. */
 export interface Step {

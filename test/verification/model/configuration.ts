@@ -1,5 +1,5 @@
-import type { Message } from '../../../src/base/messages.js';
-import type { Timings } from '../../../src/base/timings.js';
+import type { Message } from '../../../src/base/messages.ts';
+import type { Timings } from '../../../src/base/timings.ts';
 
 /** One bounded world that is explored to the end. Every number is part of the claim that comes out. */
 export interface Configuration {

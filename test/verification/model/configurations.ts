@@ -1,4 +1,4 @@
-import type { Bounds, Configuration, PreludeStep } from './configuration.js';
+import type { Bounds, Configuration, PreludeStep } from './configuration.ts';
 
 /** The shortest timings that still have every part: a lease of two heartbeats, and answers that come a tick late. */
 const TIMINGS = {

@@ -1,7 +1,7 @@
-import type { Cluster } from './cluster.js';
-import type { Configuration } from './configuration.js';
-import { MESSAGE, TICK, WAKE } from './machines.js';
-import { copyWords, StateStore } from './state-store.js';
+import type { Cluster } from './cluster.ts';
+import type { Configuration } from './configuration.ts';
+import { MESSAGE, TICK, WAKE } from './machines.ts';
+import { copyWords, StateStore } from './state-store.ts';
 
 const ELECTION_TIMEOUTS = 8;
 /** A voter that is woken more often at one instant will never rest. */

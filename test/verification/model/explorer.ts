@@ -1,6 +1,6 @@
-import type { Step, Visit } from './cluster.js';
-import { areEqual, StateStore } from './state-store.js';
-import type { Watcher } from './watcher.js';
+import type { Step, Visit } from './cluster.ts';
+import { areEqual, StateStore } from './state-store.ts';
+import type { Watcher } from './watcher.ts';
 
 /** What can be explored: states that are whole numbers, and the steps between them. */
 export interface Explorable {

@@ -1,4 +1,4 @@
-import { PairTable } from './pair-table.js';
+import { PairTable } from './pair-table.ts';
 
 /**
  * Sets of the messages that were ever sent, by number. Any of them may arrive at any time, any number of times, at any of

@@ -1,4 +1,4 @@
-import { PairTable } from './pair-table.js';
+import { PairTable } from './pair-table.ts';
 
 /** What a run has to remember for its checks and its bounds. */
 export interface History {

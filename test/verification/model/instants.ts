@@ -1,5 +1,5 @@
-import { SentRounds } from '../../../src/base/lease.js';
-import { type Fields, hasFields, type IsShared, objectsOf } from './object-graph.js';
+import { SentRounds } from '../../../src/base/lease.ts';
+import { type Fields, hasFields, type IsShared, objectsOf } from './object-graph.ts';
 
 /**
  * Where time stands still: a stored state is always one at which now is 0. The core ends the name of every instant

@@ -1,6 +1,8 @@
 import { once } from 'node:events';
 import { parentPort, Worker } from 'node:worker_threads';
 
+const HOOKS = import.meta.resolve('./open-names.ts');
+
 export interface Job {
   readonly name: string;
   readonly mostStates?: number | undefined;
@@ -8,7 +10,7 @@ export interface Job {
 
 /**
  * Explores configurations, `atOnce` of them at a time.
- * A thread takes one after another, because compiling the model again costs more than a small configuration does.
+ * A thread takes one after another, because loading and optimizing the model again costs more than a small configuration does.
  * @param module calls {@link serveJobs}.
  * @returns what each came to, in the order asked for.
  */
@@ -20,7 +22,8 @@ export async function exploreAll<Checked>(
   const results: Checked[] = [];
   const queue = jobs.entries();
   const lane = async (): Promise<void> => {
-    const worker = new Worker(module);
+    // Each thread needs the hooks, and `new Worker(url)` would drop the query.
+    const worker = new Worker(`import("${HOOKS}").then(() => import("${module}?opened"))`, { eval: true });
     const exited = new AbortController();
     worker.once('exit', () => exited.abort());
     try {

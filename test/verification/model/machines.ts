@@ -1,21 +1,21 @@
-import { leaseDurationMs } from '../../../src/base/lease.js';
-import type { Message } from '../../../src/base/messages.js';
-import type { NodeId } from '../../../src/base/names.js';
-import type { Effect } from '../../../src/election/core/effects.js';
-import type { Elector } from '../../../src/election/core/elector.js';
-import type { Input } from '../../../src/election/core/inputs.js';
-import type { Settings } from '../../../src/election/core/options.js';
-import type { Recovered } from '../../../src/election/core/voter-state.js';
-import { type Configuration, grantsVote } from './configuration.js';
-import type { Histories, Note } from './history.js';
-import { passTime } from './instants.js';
-import type { Flight, HeldBy, Network } from './network.js';
-import { copyGraph, writeGraph } from './object-graph.js';
-import { brokenBy, notesOf } from './observations.js';
-import { type MakeElector, opened } from './opened-elector.js';
-import { NOT_BEGUN, putToRest, type Rest } from './rest.js';
-import { ScriptedDraws } from './scripted-draws.js';
-import { diskOf, firstDiskOf, settingsOf } from './settings.js';
+import { leaseDurationMs } from '../../../src/base/lease.ts';
+import type { Message } from '../../../src/base/messages.ts';
+import type { NodeId } from '../../../src/base/names.ts';
+import type { Effect } from '../../../src/election/core/effects.ts';
+import type { Elector } from '../../../src/election/core/elector.ts';
+import type { Input } from '../../../src/election/core/inputs.ts';
+import type { Settings } from '../../../src/election/core/options.ts';
+import type { Recovered } from '../../../src/election/core/voter-state.ts';
+import { type Configuration, grantsVote } from './configuration.ts';
+import type { Histories, Note } from './history.ts';
+import { passTime } from './instants.ts';
+import type { Flight, HeldBy, Network } from './network.ts';
+import { copyGraph, writeGraph } from './object-graph.ts';
+import { brokenBy, notesOf } from './observations.ts';
+import { type MakeElector, opened } from './opened-elector.ts';
+import { NOT_BEGUN, putToRest, type Rest } from './rest.ts';
+import { ScriptedDraws } from './scripted-draws.ts';
+import { diskOf, firstDiskOf, settingsOf } from './settings.ts';
 
 /** A voter's process and its disk, at an instant that is called 0. */
 export interface Machine {

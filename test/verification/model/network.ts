@@ -1,7 +1,7 @@
-import type { Message } from '../../../src/base/messages.js';
-import type { Bounds, Configuration } from './configuration.js';
-import { FlightSets } from './flight-sets.js';
-import { PairTable } from './pair-table.js';
+import type { Message } from '../../../src/base/messages.ts';
+import type { Bounds, Configuration } from './configuration.ts';
+import { FlightSets } from './flight-sets.ts';
+import { PairTable } from './pair-table.ts';
 
 /** A message on its way. */
 export interface Flight {

@@ -1,8 +1,8 @@
-import type { Message, Term } from '../../../src/base/messages.js';
-import type { Effect } from '../../../src/election/core/effects.js';
-import type { Elector } from '../../../src/election/core/elector.js';
-import type { Recovered } from '../../../src/election/core/voter-state.js';
-import type { Note } from './history.js';
+import type { Message, Term } from '../../../src/base/messages.ts';
+import type { Effect } from '../../../src/election/core/effects.ts';
+import type { Elector } from '../../../src/election/core/elector.ts';
+import type { Recovered } from '../../../src/election/core/voter-state.ts';
+import type { Note } from './history.ts';
 
 const NOW = Object.freeze({ nowMs: 0, wallMs: 0 });
 

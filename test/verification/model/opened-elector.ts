@@ -1,8 +1,8 @@
-import type { Elector } from '../../../src/election/core/elector.js';
+import type { Elector } from '../../../src/election/core/elector.ts';
 
 /**
- * An elector whose private fields can be read: the model runs a copy of the compiled core in which `#name` is spelled
- * `$name` (see scripts/model/compile.mjs) and nothing else differs. So the whole of an elector's state is seen, also
+ * An elector whose private fields can be read: the model loads the core with `#name` spelled
+ * `$name` (see open-names.ts), and nothing else differs. So the whole of an elector's state is seen, also
  * the fields that will be added tomorrow, and the core carries no code for it.
  */
 export interface OpenedElector {

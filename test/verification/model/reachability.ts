@@ -1,6 +1,6 @@
-import type { Cluster, Step } from './cluster.js';
-import { GrowingNumbers } from './growing-numbers.js';
-import type { Watcher } from './watcher.js';
+import type { Cluster, Step } from './cluster.ts';
+import { GrowingNumbers } from './growing-numbers.ts';
+import type { Watcher } from './watcher.ts';
 
 /** From how many states a leader can come. */
 export interface ReachabilityCounts {

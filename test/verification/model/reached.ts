@@ -1,5 +1,5 @@
-import type { Cluster } from './cluster.js';
-import type { Watcher } from './watcher.js';
+import type { Cluster } from './cluster.ts';
+import type { Watcher } from './watcher.ts';
 
 /** In how many states something holds. An exploration that never gets so far shows nothing about it. */
 export interface ReachedCounts {

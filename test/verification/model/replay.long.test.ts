@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Story } from './story.js';
+import type { Story } from './story.ts';
 
 const SCRIPT = join(import.meta.dirname, '../../../scripts/model.mjs');
 

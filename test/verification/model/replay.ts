@@ -1,19 +1,19 @@
-import type { Instant } from '../../../src/base/instants.js';
-import type { Message, Term, WriteNumber } from '../../../src/base/messages.js';
-import type { State } from '../../../src/base/states.js';
-import { type Effect, type Persist, receiverOf, type Sending } from '../../../src/election/core/effects.js';
-import { Elector } from '../../../src/election/core/elector.js';
-import type { Input } from '../../../src/election/core/inputs.js';
-import type { Recovered } from '../../../src/election/core/voter-state.js';
-import { type Configuration, grantsVote } from './configuration.js';
-import { MOST_WAKES, ticksToLeader } from './continuation.js';
-import { Histories } from './history.js';
-import { brokenBy, notesOf, overlap } from './observations.js';
-import type { MakeElector } from './opened-elector.js';
-import { ScriptedDraws } from './scripted-draws.js';
-import { diskOf, firstDiskOf, settingsOf } from './settings.js';
-import type { Story, StoryStep, VoterStep } from './story.js';
-import { effectInWords, stepInWords } from './words.js';
+import type { Instant } from '../../../src/base/instants.ts';
+import type { Message, Term, WriteNumber } from '../../../src/base/messages.ts';
+import type { State } from '../../../src/base/states.ts';
+import { type Effect, type Persist, receiverOf, type Sending } from '../../../src/election/core/effects.ts';
+import { Elector } from '../../../src/election/core/elector.ts';
+import type { Input } from '../../../src/election/core/inputs.ts';
+import type { Recovered } from '../../../src/election/core/voter-state.ts';
+import { type Configuration, grantsVote } from './configuration.ts';
+import { MOST_WAKES, ticksToLeader } from './continuation.ts';
+import { Histories } from './history.ts';
+import { brokenBy, notesOf, overlap } from './observations.ts';
+import type { MakeElector } from './opened-elector.ts';
+import { ScriptedDraws } from './scripted-draws.ts';
+import { diskOf, firstDiskOf, settingsOf } from './settings.ts';
+import type { Story, StoryStep, VoterStep } from './story.ts';
+import { effectInWords, stepInWords } from './words.ts';
 
 /** Clocks count from where they like; each voter's from elsewhere, so that nothing can hang on it. */
 const ORIGIN_MS = 1_000;

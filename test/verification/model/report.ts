@@ -1,5 +1,5 @@
 import { writeSync } from 'node:fs';
-import type { Found } from './explorer.js';
+import type { Found } from './explorer.ts';
 
 const PROGRESS_EVERY_MS = 10_000;
 

@@ -1,7 +1,7 @@
-import type { Elector } from '../../../src/election/core/elector.js';
-import { passTime } from './instants.js';
-import type { IsShared } from './object-graph.js';
-import { opened } from './opened-elector.js';
+import type { Elector } from '../../../src/election/core/elector.ts';
+import { passTime } from './instants.ts';
+import type { IsShared } from './object-graph.ts';
+import { opened } from './opened-elector.ts';
 
 /** The number of a write that waits for the one that is under way, which is 1. */
 export const NOT_BEGUN = 2;

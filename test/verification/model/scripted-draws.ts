@@ -1,4 +1,4 @@
-import type { Rng } from '../../../src/base/random.js';
+import type { Rng } from '../../../src/base/random.ts';
 
 /** A random generator that draws what it is told, and takes down what else could have been drawn. */
 export class ScriptedDraws implements Rng {

@@ -1,8 +1,8 @@
-import { parseNodeId } from '../../../src/base/names.js';
-import type { Persist } from '../../../src/election/core/effects.js';
-import { type Settings, settle } from '../../../src/election/core/options.js';
-import type { Recovered } from '../../../src/election/core/voter-state.js';
-import type { Configuration } from './configuration.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import type { Persist } from '../../../src/election/core/effects.ts';
+import { type Settings, settle } from '../../../src/election/core/options.ts';
+import type { Recovered } from '../../../src/election/core/voter-state.ts';
+import type { Configuration } from './configuration.ts';
 
 /** The settings of every voter, called a, b, c and so on, in its process number `incarnation`. */
 export function settingsOf(configuration: Configuration, incarnation = 1): readonly Settings[] {

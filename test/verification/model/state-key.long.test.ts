@@ -1,9 +1,9 @@
 // What tells states apart: were a field of the elector forgotten there, the exploration would skip what it never saw.
 import { describe, expect, test } from 'vitest';
-import { configurationNamed } from './configurations.js';
-import type { Machine, Machines } from './machines.js';
-import type { Fields } from './object-graph.js';
-import * as opened from './opened-model.js';
+import { configurationNamed } from './configurations.ts';
+import type { Machine, Machines } from './machines.ts';
+import type { Fields } from './object-graph.ts';
+import * as opened from './opened-model.ts';
 
 /** Between them these have every part that an elector can have: candidacy, leadership, handover, failed writes. */
 const CONFIGURATIONS = ['names-and-hints', 'leases', 'transfers', 'failed-writes', 'return'];

@@ -1,7 +1,7 @@
-import type { Visit } from './cluster.js';
-import { GrowingNumbers } from './growing-numbers.js';
-import { PairTable } from './pair-table.js';
-import { copyWords } from './state-store.js';
+import type { Visit } from './cluster.ts';
+import { GrowingNumbers } from './growing-numbers.ts';
+import { PairTable } from './pair-table.ts';
+import { copyWords } from './state-store.ts';
 
 /** What the steps of one voter add up to. */
 export interface Tally {

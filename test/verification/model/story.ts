@@ -1,7 +1,7 @@
-import type { Message } from '../../../src/base/messages.js';
-import type { Cluster, Step } from './cluster.js';
-import type { Harm, Violation } from './explorer.js';
-import { MESSAGE, RESTART, TICK, TRANSFER, WAKE, WRITTEN, type Write } from './machines.js';
+import type { Message } from '../../../src/base/messages.ts';
+import type { Cluster, Step } from './cluster.ts';
+import type { Harm, Violation } from './explorer.ts';
+import { MESSAGE, RESTART, TICK, TRANSFER, WAKE, WRITTEN, type Write } from './machines.ts';
 
 /** What happened, in order, in words that do not depend on how the model numbers things: a run to tell and to replay. */
 export interface Story {

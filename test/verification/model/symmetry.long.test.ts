@@ -1,7 +1,7 @@
-// More of symmetry.test.ts: what is taken for one state hides no harm.
+// More of symmetry.full.test.ts: what is taken for one state hides no harm.
 import { describe, expect, test } from 'vitest';
-import { configurationNamed } from './configurations.js';
-import * as opened from './opened-model.js';
+import { configurationNamed } from './configurations.ts';
+import * as opened from './opened-model.ts';
 
 describe('with and without telling apart who is who, each mutant takes as many steps', () => {
   const symmetric = opened.BUGS.filter(({ configuration }) => configurationNamed(configuration).symmetric);

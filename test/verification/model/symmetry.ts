@@ -1,9 +1,9 @@
-import type { Message } from '../../../src/base/messages.js';
-import { FollowerProgress } from '../../../src/election/core/follower-progress.js';
-import type { Histories } from './history.js';
-import type { Machine, Machines } from './machines.js';
-import type { Flight, Network } from './network.js';
-import { copyGraph, type Fields, visitGraph } from './object-graph.js';
+import type { Message } from '../../../src/base/messages.ts';
+import { FollowerProgress } from '../../../src/election/core/follower-progress.ts';
+import type { Histories } from './history.ts';
+import type { Machine, Machines } from './machines.ts';
+import type { Flight, Network } from './network.ts';
+import { copyGraph, type Fields, visitGraph } from './object-graph.ts';
 
 /** Who becomes who: the voter at position `voter` takes position `to[voter]`. */
 interface Exchange {

@@ -1,4 +1,4 @@
-import type { Step } from './cluster.js';
+import type { Step } from './cluster.ts';
 
 /** Told of everything that an exploration meets; states are numbered in the order of finding. */
 export interface Watcher {

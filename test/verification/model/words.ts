@@ -1,6 +1,6 @@
-import type { Message } from '../../../src/base/messages.js';
-import type { Effect } from '../../../src/election/core/effects.js';
-import type { VoterStep } from './story.js';
+import type { Message } from '../../../src/base/messages.ts';
+import type { Effect } from '../../../src/election/core/effects.ts';
+import type { VoterStep } from './story.ts';
 
 /** What happens to a voter. */
 export function stepInWords(step: VoterStep): string {

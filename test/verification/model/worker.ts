@@ -1,6 +1,6 @@
-import { check } from './check.js';
-import { configurationNamed } from './configurations.js';
-import { serveJobs } from './jobs.js';
-import { progressOf } from './report.js';
+import { check } from './check.ts';
+import { configurationNamed } from './configurations.ts';
+import { serveJobs } from './jobs.ts';
+import { progressOf } from './report.ts';
 
 serveJobs(({ name, mostStates }) => check(configurationNamed(name), { mostStates, onProgress: progressOf(name) }));

@@ -10,8 +10,8 @@ import {
   WithoutStartWait,
   WithVotesSeenAtOnce,
   WithWordsOfAnyEpoch,
-} from '../../pool/core/mutants/without.js';
-import type { Makers } from './places.js';
+} from '../../pool/core/mutants/without.ts';
+import type { Makers } from './places.ts';
 
 /** Voters or members without one rule, and the configuration whose exploration shows the harm. */
 export interface PoolBug {

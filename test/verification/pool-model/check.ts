@@ -1,12 +1,12 @@
-import { MemberRules } from '../../../src/pool/core/member/member-rules.js';
-import { VoterRules } from '../../../src/pool/core/voter/voter-rules.js';
-import { type Exploration, explore, type Found } from '../model/explorer.js';
-import type { PoolConfiguration } from './configuration.js';
-import type { Makers } from './places.js';
-import { PoolCluster } from './pool-cluster.js';
-import { PoolReached, type PoolReachedCounts } from './reached.js';
-import { Recovery } from './recovery.js';
-import { type PoolStory, tellPool } from './story.js';
+import { MemberRules } from '../../../src/pool/core/member/member-rules.ts';
+import { VoterRules } from '../../../src/pool/core/voter/voter-rules.ts';
+import { type Exploration, explore, type Found } from '../model/explorer.ts';
+import type { PoolConfiguration } from './configuration.ts';
+import type { Makers } from './places.ts';
+import { PoolCluster } from './pool-cluster.ts';
+import { PoolReached, type PoolReachedCounts } from './reached.ts';
+import { Recovery } from './recovery.ts';
+import { type PoolStory, tellPool } from './story.ts';
 
 /** The result of exploring one configuration of a pool. */
 export interface CheckedPool extends Omit<Exploration, 'violation'> {

@@ -1,4 +1,4 @@
-import type { PoolConfiguration } from './configuration.js';
+import type { PoolConfiguration } from './configuration.ts';
 
 /** One candidacy after the beginning, and no fault but those of the network. */
 const CALM = { terms: 1, voterCrashes: 0, memberCrashes: 0, stepDowns: 0 } as const;

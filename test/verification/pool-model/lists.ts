@@ -1,13 +1,13 @@
-import { parseNodeId } from '../../../src/base/names.js';
-import { quorumSize } from '../../../src/base/quorum.js';
-import type { Introduction, ListMessage, VoterList } from '../../../src/pool/core/messages.js';
-import { parseVoterSettings } from '../../../src/pool/core/options.js';
-import { isSameList } from '../../../src/pool/core/reconfiguration/voter-sets.js';
-import { VoterDurableState } from '../../../src/pool/core/voter/journal.js';
-import type { VoterInput } from '../../../src/pool/core/voter/voter-io.js';
-import type { VoterRules } from '../../../src/pool/core/voter/voter-rules.js';
-import { copyGraph, type Fields, visitGraph, writeGraph } from '../model/object-graph.js';
-import type { Makers } from './places.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { quorumSize } from '../../../src/base/quorum.ts';
+import type { Introduction, ListMessage, VoterList } from '../../../src/pool/core/messages.ts';
+import { parseVoterSettings } from '../../../src/pool/core/options.ts';
+import { isSameList } from '../../../src/pool/core/reconfiguration/voter-sets.ts';
+import { VoterDurableState } from '../../../src/pool/core/voter/journal.ts';
+import type { VoterInput } from '../../../src/pool/core/voter/voter-io.ts';
+import type { VoterRules } from '../../../src/pool/core/voter/voter-rules.ts';
+import { copyGraph, type Fields, visitGraph, writeGraph } from '../model/object-graph.ts';
+import type { Makers } from './places.ts';
 
 const VOTERS = ['v1', 'v2', 'v3'].map((voter) => parseNodeId(voter));
 const FIRST_LIST = 1;

@@ -1,14 +1,14 @@
-import type { MemberEffect } from '../../../src/pool/core/member-io.js';
-import type { Answer, Frame, Invitation } from '../../../src/pool/core/messages.js';
-import type { VoterSettings } from '../../../src/pool/core/options.js';
-import type { VoterEffect } from '../../../src/pool/core/voter/voter-io.js';
-import type { MemberCommand, VoterCommand } from '../../pool/core/commands.js';
-import type { FlightSets } from '../model/flight-sets.js';
-import { passTime } from '../model/instants.js';
-import { copyGraph, writeGraph } from '../model/object-graph.js';
-import { PairMap } from '../model/pair-table.js';
-import type { PoolConfiguration } from './configuration.js';
-import { answeredTo, heardBy, isAsking, mustSend } from './opened.js';
+import type { MemberEffect } from '../../../src/pool/core/member-io.ts';
+import type { Answer, Frame, Invitation } from '../../../src/pool/core/messages.ts';
+import type { VoterSettings } from '../../../src/pool/core/options.ts';
+import type { VoterEffect } from '../../../src/pool/core/voter/voter-io.ts';
+import type { MemberCommand, VoterCommand } from '../../pool/core/commands.ts';
+import type { FlightSets } from '../model/flight-sets.ts';
+import { passTime } from '../model/instants.ts';
+import { copyGraph, writeGraph } from '../model/object-graph.ts';
+import { PairMap } from '../model/pair-table.ts';
+import type { PoolConfiguration } from './configuration.ts';
+import { answeredTo, heardBy, isAsking, mustSend } from './opened.ts';
 import {
   ELECTION,
   incarnationOf,
@@ -21,8 +21,8 @@ import {
   settingsOf,
   startMember,
   type VoterPlace,
-} from './places.js';
-import { putToRest } from './rest.js';
+} from './places.ts';
+import { putToRest } from './rest.ts';
 
 /** A message under way: a frame to every voter, or an answer or invitation to one session. */
 export interface PoolFlight {

@@ -1,8 +1,7 @@
-import type { MemberRules } from '../../../src/pool/core/member/member-rules.js';
-import type { VoterRules } from '../../../src/pool/core/voter/voter-rules.js';
+import type { MemberRules } from '../../../src/pool/core/member/member-rules.ts';
+import type { VoterRules } from '../../../src/pool/core/voter/voter-rules.ts';
 
-// Private names can be read, as the model runs a copy of the compiled core in which `#name` is spelled `$name`
-// (scripts/model/compile.mjs).
+// Private names can be read, as the model loads the core with `#name` spelled `$name` (../model/open-names.ts).
 
 /** Returns the newest frame that a voter has taken from each known session. */
 export function heardBy(voter: VoterRules): ReadonlyMap<number, number> {
@@ -43,7 +42,7 @@ function valuesOf(value: unknown): readonly unknown[] {
   throw new Error('neither a Map nor a list: the core has changed');
 }
 
-/** @throws Error when the core is not the compiled copy, or when its fields have other names. */
+/** @throws Error when the core was not loaded with `?opened`, or when its fields have other names. */
 function field(object: unknown, name: string): unknown {
   if (typeof object !== 'object' || object === null || !(name in object)) {
     throw new Error(`the core is sealed, or has no field ${name}`);

@@ -1,15 +1,15 @@
-import { parseNodeId } from '../../../src/base/names.js';
-import { quorumSize } from '../../../src/base/quorum.js';
-import type { Rng } from '../../../src/base/random.js';
-import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.js';
-import type { MemberRules } from '../../../src/pool/core/member/member-rules.js';
-import type { MemberRulesOptions } from '../../../src/pool/core/member-io.js';
-import type { Invitation } from '../../../src/pool/core/messages.js';
-import { parseVoterSettings, type VoterSettings } from '../../../src/pool/core/options.js';
-import { type JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.js';
-import type { VoterRulesOptions } from '../../../src/pool/core/voter/voter-io.js';
-import type { VoterRules } from '../../../src/pool/core/voter/voter-rules.js';
-import type { PoolConfiguration } from './configuration.js';
+import { parseNodeId } from '../../../src/base/names.ts';
+import { quorumSize } from '../../../src/base/quorum.ts';
+import type { Rng } from '../../../src/base/random.ts';
+import { parseElectionName, parsePoolName } from '../../../src/pool/core/ids.ts';
+import type { MemberRules } from '../../../src/pool/core/member/member-rules.ts';
+import type { MemberRulesOptions } from '../../../src/pool/core/member-io.ts';
+import type { Invitation } from '../../../src/pool/core/messages.ts';
+import { parseVoterSettings, type VoterSettings } from '../../../src/pool/core/options.ts';
+import { type JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.ts';
+import type { VoterRulesOptions } from '../../../src/pool/core/voter/voter-io.ts';
+import type { VoterRules } from '../../../src/pool/core/voter/voter-rules.ts';
+import type { PoolConfiguration } from './configuration.ts';
 
 export const POOL = parsePoolName('pool');
 export const ELECTION = parseElectionName('e');

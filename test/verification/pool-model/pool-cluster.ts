@@ -1,11 +1,11 @@
-import { quorumSize } from '../../../src/base/quorum.js';
-import type { Step, Visit } from '../model/cluster.js';
-import type { Explorable } from '../model/explorer.js';
-import { FlightSets } from '../model/flight-sets.js';
-import { PairTable } from '../model/pair-table.js';
-import { copyWords } from '../model/state-store.js';
-import type { PoolConfiguration } from './configuration.js';
-import { bound, fallingToken, overlap } from './invariants.js';
+import { quorumSize } from '../../../src/base/quorum.ts';
+import type { Step, Visit } from '../model/cluster.ts';
+import type { Explorable } from '../model/explorer.ts';
+import { FlightSets } from '../model/flight-sets.ts';
+import { PairTable } from '../model/pair-table.ts';
+import { copyWords } from '../model/state-store.ts';
+import type { PoolConfiguration } from './configuration.ts';
+import { bound, fallingToken, overlap } from './invariants.ts';
 import {
   CRASH,
   INVITED,
@@ -19,9 +19,9 @@ import {
   TICK,
   WAKE,
   WRITTEN,
-} from './machines.js';
-import type { Makers } from './places.js';
-import { VoterSymmetry } from './voter-symmetry.js';
+} from './machines.ts';
+import type { Makers } from './places.ts';
+import { VoterSymmetry } from './voter-symmetry.ts';
 
 /**
  * The facts that a run has to remember. They are packed into one whole number, with three bits for each of the last

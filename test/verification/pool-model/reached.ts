@@ -1,5 +1,5 @@
-import type { Watcher } from '../model/watcher.js';
-import type { PoolCluster } from './pool-cluster.js';
+import type { Watcher } from '../model/watcher.ts';
+import type { PoolCluster } from './pool-cluster.ts';
 
 /** The number of states in which something holds. An exploration that never gets there shows nothing about it. */
 export interface PoolReachedCounts {

@@ -1,6 +1,6 @@
-import { DEFAULT_VOTER_OPTIONS, intervalsOf } from '../../../src/pool/core/options.js';
-import { copyWords, StateStore } from '../model/state-store.js';
-import type { PoolCluster } from './pool-cluster.js';
+import { DEFAULT_VOTER_OPTIONS, intervalsOf } from '../../../src/pool/core/options.ts';
+import { copyWords, StateStore } from '../model/state-store.ts';
+import type { PoolCluster } from './pool-cluster.ts';
 
 /**
  * The most promises that may pass until all is well: one for a candidacy, one for an earlier promise, and as many

@@ -1,14 +1,14 @@
-import type { Instant } from '../../../src/base/instants.js';
-import type { MemberRules } from '../../../src/pool/core/member/member-rules.js';
-import type { MemberEffect } from '../../../src/pool/core/member-io.js';
-import type { Answer, Frame, Invitation } from '../../../src/pool/core/messages.js';
-import type { VoterSettings } from '../../../src/pool/core/options.js';
-import type { JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.js';
-import type { VoterEffect } from '../../../src/pool/core/voter/voter-io.js';
-import type { VoterRules } from '../../../src/pool/core/voter/voter-rules.js';
-import type { MemberCommand, VoterCommand } from '../../pool/core/commands.js';
-import type { PoolConfiguration } from './configuration.js';
-import { bound, fallingToken, overlap } from './invariants.js';
+import type { Instant } from '../../../src/base/instants.ts';
+import type { MemberRules } from '../../../src/pool/core/member/member-rules.ts';
+import type { MemberEffect } from '../../../src/pool/core/member-io.ts';
+import type { Answer, Frame, Invitation } from '../../../src/pool/core/messages.ts';
+import type { VoterSettings } from '../../../src/pool/core/options.ts';
+import type { JournalRecord, VoterDurableState } from '../../../src/pool/core/voter/journal.ts';
+import type { VoterEffect } from '../../../src/pool/core/voter/voter-io.ts';
+import type { VoterRules } from '../../../src/pool/core/voter/voter-rules.ts';
+import type { MemberCommand, VoterCommand } from '../../pool/core/commands.ts';
+import type { PoolConfiguration } from './configuration.ts';
+import { bound, fallingToken, overlap } from './invariants.ts';
 import {
   durableCopy,
   ELECTION,
@@ -19,9 +19,9 @@ import {
   POOL,
   settingsOf,
   startMember,
-} from './places.js';
-import type { PoolStory, PoolStoryStep } from './story.js';
-import { messageInWords, stepInWords } from './words.js';
+} from './places.ts';
+import type { PoolStory, PoolStoryStep } from './story.ts';
+import { messageInWords, stepInWords } from './words.ts';
 
 /** Every machine counts its time from another origin, so nothing can depend on that. */
 const ORIGIN_MS = 1_000;

@@ -1,9 +1,9 @@
-import { grouped, table } from '../model/report.js';
-import { type PoolBug, poolBugNamed } from './bugs.js';
-import { type CheckedPool, checkPool, makersWith } from './check.js';
-import { poolConfigurationNamed } from './configurations.js';
-import { confirmsPool, replayPool } from './replay.js';
-import type { PoolStory } from './story.js';
+import { grouped, table } from '../model/report.ts';
+import { type PoolBug, poolBugNamed } from './bugs.ts';
+import { type CheckedPool, checkPool, makersWith } from './check.ts';
+import { poolConfigurationNamed } from './configurations.ts';
+import { confirmsPool, replayPool } from './replay.ts';
+import type { PoolStory } from './story.ts';
 
 const REACHED = [
   ...['configuration', 'lease', 'elected later', 'after a crash of a voter', 'of a member', 'after a handover'],

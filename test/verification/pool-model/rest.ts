@@ -1,13 +1,13 @@
-import { passTimeFor } from '../model/instants.js';
-import type { Fields, IsShared } from '../model/object-graph.js';
-import { hasFields, objectsOf } from '../model/object-graph.js';
+import { passTimeFor } from '../model/instants.ts';
+import type { Fields, IsShared } from '../model/object-graph.ts';
+import { hasFields, objectsOf } from '../model/object-graph.ts';
 
 /**
  * Removes differences that have no effect on the future (docs/internals/verification.md, "Model checking"). Time is 0 from now on.
  * Members that only wait never count as dead, and send no frames without a reason. An end that nothing waits for is
  * removed.
  *
- * Private names can be read, since the model runs a copy of the compiled core in which `#name` is spelled `$name`.
+ * Private names can be read, since the model loads the core with `#name` spelled `$name`.
  */
 export function putToRest(place: object, leaseMs: number, isShared: IsShared): void {
   const objects = objectsOf(place, isShared);

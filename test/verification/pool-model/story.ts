@@ -1,8 +1,8 @@
-import type { Answer, Frame, Invitation } from '../../../src/pool/core/messages.js';
-import type { Step } from '../model/cluster.js';
-import type { Harm, Violation } from '../model/explorer.js';
-import { CRASH, INVITED, MESSAGE, START, STEP_DOWN, WAKE, WRITTEN } from './machines.js';
-import type { PoolCluster } from './pool-cluster.js';
+import type { Answer, Frame, Invitation } from '../../../src/pool/core/messages.ts';
+import type { Step } from '../model/cluster.ts';
+import type { Harm, Violation } from '../model/explorer.ts';
+import { CRASH, INVITED, MESSAGE, START, STEP_DOWN, WAKE, WRITTEN } from './machines.ts';
+import type { PoolCluster } from './pool-cluster.ts';
 
 /** A run of a pool, in words that do not depend on the numbers of the model. It can be printed, and run again. */
 export interface PoolStory {

@@ -1,8 +1,8 @@
-import type { FlightSets } from '../model/flight-sets.js';
-import { copyGraph, type Fields, type IsShared, visitGraph } from '../model/object-graph.js';
-import { copyWords } from '../model/state-store.js';
-import { permutations } from '../model/symmetry.js';
-import type { PoolFlight, PoolMachines } from './machines.js';
+import type { FlightSets } from '../model/flight-sets.ts';
+import { copyGraph, type Fields, type IsShared, visitGraph } from '../model/object-graph.ts';
+import { copyWords } from '../model/state-store.ts';
+import { permutations } from '../model/symmetry.ts';
+import type { PoolFlight, PoolMachines } from './machines.ts';
 
 /** An exchange of voters, by position, and of the numbers that change with it, as far as they are known. */
 interface Exchange {

@@ -1,5 +1,5 @@
-import type { Answer, Frame, Invitation } from '../../../src/pool/core/messages.js';
-import type { PoolStoryStep } from './story.js';
+import type { Answer, Frame, Invitation } from '../../../src/pool/core/messages.ts';
+import type { PoolStoryStep } from './story.ts';
 
 /** Describes a step. `tick` is the number of the tick that it may begin. */
 export function stepInWords(step: PoolStoryStep, tick: number): string {

@@ -1,7 +1,7 @@
-import { serveJobs } from '../model/jobs.js';
-import { progressOf } from '../model/report.js';
-import { checkPool } from './check.js';
-import { poolConfigurationNamed } from './configurations.js';
+import { serveJobs } from '../model/jobs.ts';
+import { progressOf } from '../model/report.ts';
+import { checkPool } from './check.ts';
+import { poolConfigurationNamed } from './configurations.ts';
 
 serveJobs(({ name, mostStates }) =>
   checkPool(poolConfigurationNamed(name), { mostStates, onProgress: progressOf(name) }),

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import type { Cluster } from './cluster.js';
-import type { Member } from './member.js';
+import type { Cluster } from './cluster.ts';
+import type { Member } from './member.ts';
 
 export interface Block {
   readonly leader: Member;

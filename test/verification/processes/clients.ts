@@ -1,4 +1,4 @@
-import type { ClientPackage } from './member.js';
+import type { ClientPackage } from './member.ts';
 
 /** For `describe.each`: a member may use either. */
 export const CLIENTS: readonly { readonly client: ClientPackage }[] = [

@@ -1,15 +1,13 @@
 // Rule 8 in real processes whose wall clocks are set, as a time service does: that is no sleep of the machine's.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { afterAll, describe, expect } from 'vitest';
+import { describe, expect } from 'vitest';
 import { ensureFaketime } from '../../../scripts/install/ensure-faketime.mjs';
-import { WallClock } from '../../support/wall-clock.js';
-import { PATIENT, scenario } from './scenario.js';
+import { fileDirectory } from '../../support/temporary-files.ts';
+import { WallClock } from '../../support/wall-clock.ts';
+import { PATIENT, scenario } from './scenario.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'graft-clock-'));
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const folder = fileDirectory();
 const faketime = ensureFaketime();
 const clockNamed = (name: string) =>
   new WallClock(join(folder, name), 'library' in faketime ? faketime.library : undefined);

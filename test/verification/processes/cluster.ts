@@ -2,13 +2,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import type { NodeStatus, Timings } from '../../../src/index.js';
-import type { ThreadOptions } from '../../../src/thread/index.js';
-import type { StateEntry } from './entries.js';
-import { type History, violations } from './history.js';
-import { LogWatch } from './log-watch.js';
-import { type ClientPackage, Member, type MemberOptions } from './member.js';
-import { transcript } from './transcript.js';
+import type { NodeStatus, Timings } from '../../../src/index.ts';
+import type { ThreadOptions } from '../../../src/thread/index.ts';
+import type { StateEntry } from './entries.ts';
+import { type History, violations } from './history.ts';
+import { LogWatch } from './log-watch.ts';
+import { type ClientPackage, Member, type MemberOptions } from './member.ts';
+import { transcript } from './transcript.ts';
 
 /** Generous: a cluster leads after some 1.2 s, but the machine may be busy. */
 const LIMIT_MS = 30_000;

@@ -1,8 +1,8 @@
 // Rules 1, 5, 7, 8 and 10 in real processes over a real nats-server: members that are killed in larger clusters, again and again.
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect } from 'vitest';
-import { seededRandom } from '../../support/seeded-random.js';
-import { PATIENT, scenario } from './scenario.js';
+import { seededRandom } from '../../support/seeded-random.ts';
+import { PATIENT, scenario } from './scenario.ts';
 
 describe('A cluster', () => {
   scenario('of five new members elects one of them', { ids: ['a', 'b', 'c', 'd', 'e'] }, async ({ cluster }) => {

@@ -1,4 +1,4 @@
-import type { ChangeReason, GraftErrorCode, NodeStatus, State } from '../../../src/index.js';
+import type { ChangeReason, GraftErrorCode, NodeStatus, State } from '../../../src/index.ts';
 
 /**
  * What a member tells of its life, in order. Times are microseconds of the machine's monotonic clock, which is one for

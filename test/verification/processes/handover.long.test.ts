@@ -1,8 +1,8 @@
 /** More ways to hand leadership over, in real processes (rule 9, leadership transfer). */
 import { describe, expect } from 'vitest';
-import { withoutMachineDelays } from '../../support/machine-delays.js';
-import { exitsAfterLead, gapsMs, untilReadyToHandOver } from './handovers.js';
-import { PATIENT, scenario } from './scenario.js';
+import { withoutMachineDelays } from '../../support/machine-delays.ts';
+import { exitsAfterLead, gapsMs, untilReadyToHandOver } from './handovers.ts';
+import { PATIENT, scenario } from './scenario.ts';
 
 const { electionTimeoutMinMs } = PATIENT;
 

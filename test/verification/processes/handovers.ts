@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
-import { nowUs } from './clock.js';
-import type { Cluster } from './cluster.js';
-import { spansOfAnswers } from './history.js';
-import type { Member } from './member.js';
-import { PATIENT } from './scenario.js';
+import { nowUs } from './clock.ts';
+import type { Cluster } from './cluster.ts';
+import { spansOfAnswers } from './history.ts';
+import type { Member } from './member.ts';
+import { PATIENT } from './scenario.ts';
 
 /**
  * Returns the times without a leader, in milliseconds, since `former` last led. Earlier ones do not count, since a split vote

@@ -1,4 +1,4 @@
-import type { Entry } from './entries.js';
+import type { Entry } from './entries.ts';
 
 /** What one process told of itself. */
 export interface Life {

@@ -1,6 +1,6 @@
-import { encodeMessage, MAX_PAYLOAD_BYTES } from '../../../src/election/wire/codec.js';
-import { type Message, parseNodeId } from '../../../src/transport/index.js';
-import { seededRandom } from '../../support/seeded-random.js';
+import { encodeMessage, MAX_PAYLOAD_BYTES } from '../../../src/election/wire/codec.ts';
+import { type Message, parseNodeId } from '../../../src/transport/index.ts';
+import { seededRandom } from '../../support/seeded-random.ts';
 
 const stranger = parseNodeId('stranger');
 const member = parseNodeId('a');

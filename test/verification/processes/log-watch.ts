@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
-import { GraftError } from '../../../src/base/errors.js';
-import { decodeLog } from '../../../src/election/storage/format.js';
-import type { Sighting } from './history.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import { decodeLog } from '../../../src/election/storage/format.ts';
+import type { Sighting } from './history.ts';
 
 const INTERVAL_MS = 20;
 

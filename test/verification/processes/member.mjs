@@ -7,11 +7,11 @@ import { createInterface } from 'node:readline';
 /** How often it asks itself whether it leads. */
 const ASK_INTERVAL_MS = 4;
 
-const { sourceDir, client, connection: connectionOptions, node: options, thread } = JSON.parse(process.argv[2]);
+const { dist, client, connection: connectionOptions, node: options, thread } = JSON.parse(process.argv[2]);
 const [{ Node }, { ThreadedNode }, { NatsRpcDriver }, { connect }] = await Promise.all([
-  import(`${sourceDir}/index.js`),
-  import(`${sourceDir}/thread/index.js`),
-  import(`${sourceDir}/transport/nats/index.js`),
+  import(`${dist}/index.js`),
+  import(`${dist}/thread/index.js`),
+  import(`${dist}/transport/nats/index.js`),
   import(client),
 ]);
 

@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url';
 import { Subprocess } from '../../../scripts/harness/subprocess.mjs';
-import type { NodeOptions } from '../../../src/index.js';
-import type { ThreadOptions } from '../../../src/thread/index.js';
-import { entryPointsDir } from '../../support/compiled.js';
-import type { Commands, Entry, ErrorEntry, ReplyError, StateEntry } from './entries.js';
-import type { Life } from './history.js';
+import type { NodeOptions } from '../../../src/index.ts';
+import type { ThreadOptions } from '../../../src/thread/index.ts';
+import { DIST } from '../../support/built.ts';
+import type { Commands, Entry, ErrorEntry, ReplyError, StateEntry } from './entries.ts';
+import type { Life } from './history.ts';
 
 const program = fileURLToPath(new URL('member.mjs', import.meta.url));
 
@@ -42,7 +42,7 @@ export class Member implements Life {
   #leads: number | undefined;
   #leader: { readonly leader: string | undefined; readonly term: number } | undefined;
 
-  private constructor(name: string, options: MemberOptions & { readonly sourceDir: string }, env: NodeJS.ProcessEnv) {
+  private constructor(name: string, options: MemberOptions & { readonly dist: string }, env: NodeJS.ProcessEnv) {
     this.name = name;
     this.id = options.node.id;
     this.log = options.node.log;
@@ -58,7 +58,7 @@ export class Member implements Life {
 
   /** Starts the process, with `env` beside this one's environment; what becomes of it, `entries` tell. */
   static async spawn(name: string, options: MemberOptions, env: NodeJS.ProcessEnv = {}): Promise<Member> {
-    return new Member(name, { sourceDir: await entryPointsDir(), ...options }, env);
+    return new Member(name, { dist: DIST, ...options }, env);
   }
 
   get pid(): number {

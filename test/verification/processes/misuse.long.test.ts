@@ -2,10 +2,10 @@
 import { readFile } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect } from 'vitest';
-import { decodeLog } from '../../../src/election/storage/format.js';
-import { STURDY } from '../../support/machine-delays.js';
-import type { Member } from './member.js';
-import { PATIENT, scenario } from './scenario.js';
+import { decodeLog } from '../../../src/election/storage/format.ts';
+import { STURDY } from '../../support/machine-delays.ts';
+import type { Member } from './member.ts';
+import { PATIENT, scenario } from './scenario.ts';
 
 /** More than two election timeouts: whoever could lead would have begun to. */
 const WATCH_MS = 3000;

@@ -1,9 +1,9 @@
 // Clusters and strangers on the same nats-server cannot disturb a cluster (rules 2 to 4; docs/internals/formats.md, names).
 import { connect } from 'nats';
 import { describe, expect } from 'vitest';
-import { withoutMachineDelays } from '../../support/machine-delays.js';
-import { HOSTILE_PAYLOADS } from './hostile-payloads.js';
-import { PATIENT, scenario } from './scenario.js';
+import { withoutMachineDelays } from '../../support/machine-delays.ts';
+import { HOSTILE_PAYLOADS } from './hostile-payloads.ts';
+import { PATIENT, scenario } from './scenario.ts';
 
 const permissions = `
   authorization {

@@ -1,11 +1,11 @@
 // Rules 7 and 8 in real processes over a real nats-server that stands still, or is missed for good.
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect } from 'vitest';
-import { withoutMachineDelays } from '../../support/machine-delays.js';
-import { nowUs } from './clock.js';
-import type { Cluster } from './cluster.js';
-import { spansOfAnswers } from './history.js';
-import { PATIENT, scenario } from './scenario.js';
+import { withoutMachineDelays } from '../../support/machine-delays.ts';
+import { nowUs } from './clock.ts';
+import type { Cluster } from './cluster.ts';
+import { spansOfAnswers } from './history.ts';
+import { PATIENT, scenario } from './scenario.ts';
 
 /** At the default timings (rule 8). */
 const LEASE_US = 452_381;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { NatsServer } from '../../../scripts/harness/nats-server.mjs';
-import { Cluster, type ClusterOptions } from './cluster.js';
+import { Cluster, type ClusterOptions } from './cluster.ts';
 
 export interface ScenarioOptions extends ClusterOptions {
   /** Text of the nats-server's configuration file. */

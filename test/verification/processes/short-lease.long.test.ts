@@ -1,9 +1,9 @@
 // The claims of thread.test.ts for a lease of 45 ms, which each block outlasts many times over.
 import { describe, expect } from 'vitest';
-import { type BlockKind, block, expectLost } from './blocks.js';
-import type { Cluster } from './cluster.js';
-import { overlaps, spansOfAnswers } from './history.js';
-import { scenario } from './scenario.js';
+import { type BlockKind, block, expectLost } from './blocks.ts';
+import type { Cluster } from './cluster.ts';
+import { overlaps, spansOfAnswers } from './history.ts';
+import { scenario } from './scenario.ts';
 
 const timings = { electionTimeoutMinMs: 50, electionTimeoutMaxMs: 100, heartbeatIntervalMs: 10 };
 const BLOCKS_MS = [200, 600, 1000, 3000];

@@ -1,9 +1,9 @@
 // Real processes whose main threads are blocked, with the node in a thread of its own and without, over a real nats-server.
 import { describe, expect } from 'vitest';
-import { block, expectLost, expectNearlyAllSurvived } from './blocks.js';
-import { nowUs } from './clock.js';
-import { overlaps, spansOfAnswers } from './history.js';
-import { scenario } from './scenario.js';
+import { block, expectLost, expectNearlyAllSurvived } from './blocks.ts';
+import { nowUs } from './clock.ts';
+import { overlaps, spansOfAnswers } from './history.ts';
+import { scenario } from './scenario.ts';
 
 const BLOCKS_MS = [600, 1000, 200, 3000, 600, 1000, 200, 3000];
 const CHURNS_MS = [1000, 1000, 1000, 1000];
@@ -11,6 +11,7 @@ const CHURNS_MS = [1000, 1000, 1000, 1000];
 const HARMLESS_MS = [200, 200, 200, 200];
 const HARMFUL_MS = [600, 1000, 3000];
 
+// The scenarios of one suite run at the same time. Two that compute would leave no processor for the nodes' threads.
 describe('the main thread of a leader of three is blocked', () => {
   scenario(
     `for ${BLOCKS_MS.join(', ')} ms, the node in a thread: it leads on in its term, and its first answer after that is yes`,
@@ -21,7 +22,9 @@ describe('the main thread of a leader of three is blocked', () => {
       expect(overlaps(cluster.members.flatMap(spansOfAnswers))).toEqual([]);
     },
   );
+});
 
+describe('the main thread of a leader of three is held up', () => {
   scenario(
     'for a second, by nothing but the collection of garbage, the node in a thread: it leads on in its term',
     { thread: {} },
@@ -29,7 +32,9 @@ describe('the main thread of a leader of three is blocked', () => {
       await expectNearlyAllSurvived(cluster, CHURNS_MS, 'churn');
     },
   );
+});
 
+describe('the only thread of a leader of three is blocked', () => {
   scenario(
     `for ${HARMFUL_MS.join(', ')} ms, the node without a thread: its first answer is no, and another leads; that is reported`,
     {},

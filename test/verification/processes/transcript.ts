@@ -1,5 +1,5 @@
-import type { Entry } from './entries.js';
-import type { Life } from './history.js';
+import type { Entry } from './entries.ts';
+import type { Life } from './history.ts';
 
 /** The whole life of a cluster, for a person to read: what each process told, by time, without its many answers. */
 export function transcript(title: string, lives: readonly Life[]): string {

@@ -1,11 +1,11 @@
-import type { RosterMember } from '../../../src/election/core/seats.js';
-import { type CopyFinding, type EarlierDecisions, SurvivingCopy } from '../../../src/host/core/surviving-copies.js';
-import { type CheckReplicasOptions, checkReplicas } from './check.js';
-import { COMPARISON_BUGS } from './comparison-bugs.js';
-import { replicaConfigurationNamed } from './configurations.js';
-import { READ_BUGS } from './read-bugs.js';
-import { SNAPSHOT_BUGS } from './snapshot-bugs.js';
-import { SURVIVOR_INVARIANTS } from './survivor-cluster.js';
+import type { RosterMember } from '../../../src/election/core/seats.ts';
+import { type CopyFinding, type EarlierDecisions, SurvivingCopy } from '../../../src/host/core/surviving-copies.ts';
+import { type CheckReplicasOptions, checkReplicas } from './check.ts';
+import { COMPARISON_BUGS } from './comparison-bugs.ts';
+import { replicaConfigurationNamed } from './configurations.ts';
+import { READ_BUGS } from './read-bugs.ts';
+import { SNAPSHOT_BUGS } from './snapshot-bugs.ts';
+import { SURVIVOR_INVARIANTS } from './survivor-cluster.ts';
 
 /** A mutant of `SurvivingCopy`, `RaftGroup` or its comparison, and where the model finds it. */
 export interface ReplicaBug extends Pick<CheckReplicasOptions, 'Copy' | 'Group' | 'comparison'> {

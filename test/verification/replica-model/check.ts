@@ -1,21 +1,21 @@
-import { SurvivingCopy } from '../../../src/host/core/surviving-copies.js';
-import { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import { recoveryRecords } from '../../../src/replica/core/raft/recovery.js';
-import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../src/replica/core/replication/replicator.js';
-import { type Exploration, explore, type Found } from '../model/explorer.js';
-import { ComparisonCluster } from './comparison-cluster.js';
-import type { ComparisonClasses } from './comparison-members.js';
-import type { ReplicaConfiguration } from './configurations.js';
-import { DiskCluster } from './disk-cluster.js';
-import { LeaseCluster } from './lease-cluster.js';
-import { MemberCluster } from './member-cluster.js';
-import { RaftCluster } from './raft-cluster.js';
-import { ReadCluster } from './read-cluster.js';
-import { RecoveryCluster } from './recovery-cluster.js';
-import { ReleaseCluster } from './release-cluster.js';
-import { ReplicaCluster } from './replica-cluster.js';
-import { SnapshotCluster } from './snapshot-cluster.js';
-import { SurvivorCluster } from './survivor-cluster.js';
+import { SurvivingCopy } from '../../../src/host/core/surviving-copies.ts';
+import { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import { recoveryRecords } from '../../../src/replica/core/raft/recovery.ts';
+import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../src/replica/core/replication/replicator.ts';
+import { type Exploration, explore, type Found } from '../model/explorer.ts';
+import { ComparisonCluster } from './comparison-cluster.ts';
+import type { ComparisonClasses } from './comparison-members.ts';
+import type { ReplicaConfiguration } from './configurations.ts';
+import { DiskCluster } from './disk-cluster.ts';
+import { LeaseCluster } from './lease-cluster.ts';
+import { MemberCluster } from './member-cluster.ts';
+import { RaftCluster } from './raft-cluster.ts';
+import { ReadCluster } from './read-cluster.ts';
+import { RecoveryCluster } from './recovery-cluster.ts';
+import { ReleaseCluster } from './release-cluster.ts';
+import { ReplicaCluster } from './replica-cluster.ts';
+import { SnapshotCluster } from './snapshot-cluster.ts';
+import { SurvivorCluster } from './survivor-cluster.ts';
 
 /** The result of exploring one configuration of replicators. */
 export interface CheckedReplicas extends Omit<Exploration, 'violation'> {

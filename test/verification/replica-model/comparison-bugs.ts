@@ -1,11 +1,11 @@
 // Mutants of the comparison, each without one part of rule 46 (machine versions) or rule 47 (checksums).
-import type { NodeId } from '../../../src/base/names.js';
-import { ReplicaComparison } from '../../../src/replica/core/raft/comparison.js';
-import type { ComparisonRound } from '../../../src/replica/core/raft/comparison-io.js';
-import { type ChecksumSample, DivergenceCheck } from '../../../src/replica/core/raft/divergence.js';
-import { MachineVersions } from '../../../src/replica/core/raft/machine-versions.js';
-import type { Comparison } from '../../../src/replica/core/replication/messages.js';
-import { COMPARISON_INVARIANTS } from './comparison-cluster.js';
+import type { NodeId } from '../../../src/base/names.ts';
+import { ReplicaComparison } from '../../../src/replica/core/raft/comparison.ts';
+import type { ComparisonRound } from '../../../src/replica/core/raft/comparison-io.ts';
+import { type ChecksumSample, DivergenceCheck } from '../../../src/replica/core/raft/divergence.ts';
+import { MachineVersions } from '../../../src/replica/core/raft/machine-versions.ts';
+import type { Comparison } from '../../../src/replica/core/replication/messages.ts';
+import { COMPARISON_INVARIANTS } from './comparison-cluster.ts';
 
 type Samples = readonly ChecksumSample[];
 type Senders = readonly { readonly from: NodeId }[];

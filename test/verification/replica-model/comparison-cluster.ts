@@ -1,10 +1,10 @@
-import type { ReplicaComparison } from '../../../src/replica/core/raft/comparison.js';
-import type { RaftEffect, RaftInput } from '../../../src/replica/core/raft/raft-io.js';
-import type { Comparison } from '../../../src/replica/core/replication/messages.js';
-import type { Step, Visit } from '../model/cluster.js';
-import type { Explorable } from '../model/explorer.js';
-import { copyGraph, writeGraph } from '../model/object-graph.js';
-import type { ComparisonBounds, ComparisonGoal } from './comparison-configurations.js';
+import type { ReplicaComparison } from '../../../src/replica/core/raft/comparison.ts';
+import type { RaftEffect, RaftInput } from '../../../src/replica/core/raft/raft-io.ts';
+import type { Comparison } from '../../../src/replica/core/replication/messages.ts';
+import type { Step, Visit } from '../model/cluster.ts';
+import type { Explorable } from '../model/explorer.ts';
+import { copyGraph, writeGraph } from '../model/object-graph.ts';
+import type { ComparisonBounds, ComparisonGoal } from './comparison-configurations.ts';
 import {
   COMPARISON_CLASSES,
   type ComparisonClasses,
@@ -12,7 +12,7 @@ import {
   HEALTHY,
   LAST_INDEX,
   type Profile,
-} from './comparison-members.js';
+} from './comparison-members.ts';
 
 export const COMPARISON_INVARIANTS = {
   outvoted: 'only a replica that differs from an agreeing majority is quarantined',

@@ -1,5 +1,5 @@
-import type { Profile } from './comparison-members.js';
-import type { ReplicaConfiguration } from './configurations.js';
+import type { Profile } from './comparison-members.ts';
+import type { ReplicaConfiguration } from './configurations.ts';
 
 export type ComparisonGoal = 'a quarantine' | 'a report' | 'a verified entry' | 'a raised version' | 'a stale response';
 

@@ -1,12 +1,12 @@
 // The members of the comparison model: what they run and have computed, and a real ReplicaComparison on top of that.
-import { ReplicaComparison } from '../../../src/replica/core/raft/comparison.js';
-import type { ComparisonOptions, MachineView } from '../../../src/replica/core/raft/comparison-io.js';
-import { DivergenceCheck } from '../../../src/replica/core/raft/divergence.js';
-import type { RaftLeadership } from '../../../src/replica/core/raft/leadership.js';
-import { MachineVersions } from '../../../src/replica/core/raft/machine-versions.js';
-import type { RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
-import type { RaftState } from '../../../src/replica/core/raft/raft-state.js';
-import type { Checksum } from '../../../src/replica/core/replication/messages.js';
+import { ReplicaComparison } from '../../../src/replica/core/raft/comparison.ts';
+import type { ComparisonOptions, MachineView } from '../../../src/replica/core/raft/comparison-io.ts';
+import { DivergenceCheck } from '../../../src/replica/core/raft/divergence.ts';
+import type { RaftLeadership } from '../../../src/replica/core/raft/leadership.ts';
+import { MachineVersions } from '../../../src/replica/core/raft/machine-versions.ts';
+import type { RaftEffect } from '../../../src/replica/core/raft/raft-io.ts';
+import type { RaftState } from '../../../src/replica/core/raft/raft-state.ts';
+import type { Checksum } from '../../../src/replica/core/replication/messages.ts';
 
 /** All members agree on entry 1, and may differ at this one. */
 export const LAST_INDEX = 2;

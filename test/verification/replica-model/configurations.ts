@@ -1,6 +1,6 @@
-import type { ReplicaRole } from '../../../src/base/states.js';
-import { COMPARISON_CONFIGURATIONS, type ComparisonBounds } from './comparison-configurations.js';
-import { SNAPSHOT_CONFIGURATIONS, type TransferBounds } from './snapshot-configurations.js';
+import type { ReplicaRole } from '../../../src/base/states.ts';
+import { COMPARISON_CONFIGURATIONS, type ComparisonBounds } from './comparison-configurations.ts';
+import { SNAPSHOT_CONFIGURATIONS, type TransferBounds } from './snapshot-configurations.ts';
 
 /** The limits for the changes of members. */
 export interface MemberBounds {

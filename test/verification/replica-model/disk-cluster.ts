@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../src/base/names.js';
-import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
-import type { DiskBounds, ReplicaConfiguration } from './configurations.js';
-import { between, ExchangeCluster, idOf, isUpToDate, type Machine, type Move, type World } from './exchange-cluster.js';
+import type { NodeId } from '../../../src/base/names.ts';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.ts';
+import type { DiskBounds, ReplicaConfiguration } from './configurations.ts';
+import { between, ExchangeCluster, idOf, isUpToDate, type Machine, type Move, type World } from './exchange-cluster.ts';
 
 const BROKEN_REMOVED = 'the removal of a member whose disk hangs';
 const PROMOTED = 'a promotion beside a disk that hangs';

@@ -1,20 +1,20 @@
-import type { Message } from '../../../src/base/messages.js';
-import { type NodeId, parseNodeId } from '../../../src/base/names.js';
-import type { ReplicaRole } from '../../../src/base/states.js';
-import { settle } from '../../../src/election/core/options.js';
-import { clusterIdOf, findMember, listOf, rosterOf } from '../../../src/replica/core/membership/roster.js';
-import type { SeatList } from '../../../src/replica/core/membership/seats.js';
-import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
-import type { HardState, LogEntry, LogRecord } from '../../../src/replica/core/replication/log.js';
-import { openLog } from '../../../src/replica/core/replication/log-view.js';
-import type { LogMessage } from '../../../src/replica/core/replication/messages.js';
-import type { Step, Visit } from '../model/cluster.js';
-import type { Explorable } from '../model/explorer.js';
-import { copyGraph } from '../model/object-graph.js';
-import type { ReplicaConfiguration } from './configurations.js';
-import { isShared } from './machines.js';
-import { isLogMessage } from './raft-machines.js';
+import type { Message } from '../../../src/base/messages.ts';
+import { type NodeId, parseNodeId } from '../../../src/base/names.ts';
+import type { ReplicaRole } from '../../../src/base/states.ts';
+import { settle } from '../../../src/election/core/options.ts';
+import { clusterIdOf, findMember, listOf, rosterOf } from '../../../src/replica/core/membership/roster.ts';
+import type { SeatList } from '../../../src/replica/core/membership/seats.ts';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.ts';
+import type { HardState, LogEntry, LogRecord } from '../../../src/replica/core/replication/log.ts';
+import { openLog } from '../../../src/replica/core/replication/log-view.ts';
+import type { LogMessage } from '../../../src/replica/core/replication/messages.ts';
+import type { Step, Visit } from '../model/cluster.ts';
+import type { Explorable } from '../model/explorer.ts';
+import { copyGraph } from '../model/object-graph.ts';
+import type { ReplicaConfiguration } from './configurations.ts';
+import { isShared } from './machines.ts';
+import { isLogMessage } from './raft-machines.ts';
 
 /** A lease outlasts all heartbeats of a run, so a deposed leader goes on until it is told. */
 export const TIMINGS = { heartbeatIntervalMs: 5_000, electionTimeoutMinMs: 300_000, electionTimeoutMaxMs: 600_000 };

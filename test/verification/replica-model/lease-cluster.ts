@@ -1,6 +1,6 @@
-import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import type { LeaseBounds, ReplicaConfiguration } from './configurations.js';
-import { between, ExchangeCluster, idOf, type Machine, type Move, TIMINGS, type World } from './exchange-cluster.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import type { LeaseBounds, ReplicaConfiguration } from './configurations.ts';
+import { between, ExchangeCluster, idOf, type Machine, type Move, TIMINGS, type World } from './exchange-cluster.ts';
 
 const TICK_MS = TIMINGS.heartbeatIntervalMs;
 const SHORT = { ...TIMINGS, electionTimeoutMinMs: 2 * TICK_MS, maxClockDrift: 0 };

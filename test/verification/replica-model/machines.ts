@@ -1,7 +1,7 @@
-import type { ReplicatorParts } from '../../../src/replica/core/replication/replicator.js';
-import type { FlightSets } from '../model/flight-sets.js';
-import { copyGraph, hasFields, isObject, objectsOf, writeGraph } from '../model/object-graph.js';
-import { PairMap } from '../model/pair-table.js';
+import type { ReplicatorParts } from '../../../src/replica/core/replication/replicator.ts';
+import type { FlightSets } from '../model/flight-sets.ts';
+import { copyGraph, hasFields, isObject, objectsOf, writeGraph } from '../model/object-graph.ts';
+import { PairMap } from '../model/pair-table.ts';
 import {
   EMPTY_DISK,
   endWrites,
@@ -16,7 +16,7 @@ import {
   takeSnapshot,
   tell,
   VOTERS,
-} from './places.js';
+} from './places.ts';
 
 /** The things that can happen to one machine. Some come with a number, their detail. */
 export const EVENT = {

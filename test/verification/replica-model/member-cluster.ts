@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../src/base/names.js';
-import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import type { MemberBounds, ReplicaConfiguration } from './configurations.js';
+import type { NodeId } from '../../../src/base/names.ts';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import type { MemberBounds, ReplicaConfiguration } from './configurations.ts';
 import {
   between,
   ExchangeCluster,
@@ -9,8 +9,8 @@ import {
   type Move,
   TIMINGS,
   type World,
-} from './exchange-cluster.js';
-import { isLogMessage } from './raft-machines.js';
+} from './exchange-cluster.ts';
+import { isLogMessage } from './raft-machines.ts';
 
 const ALL_COMMITTED = 'a commit of all entries';
 

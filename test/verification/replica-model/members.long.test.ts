@@ -1,18 +1,10 @@
 // `npm run model -- --ci` explores the configurations with changes of members, recoveries and mixed releases. This shows that
 // they can find a harm.
 import { expect, test } from 'vitest';
-import { compiledModelDir } from '../../../scripts/model/compile.mjs';
-import { replicaConfigurationNamed } from './configurations.js';
-
-// The explorer needs the opened core, whose private names can be read.
-const from = compiledModelDir();
-const { checkReplicas }: typeof import('./check.js') = await import(`${from}/test/verification/replica-model/check.js`);
-const mutants: typeof import('../../replica/core/raft/mutants/without.js') = await import(
-  `${from}/test/replica/core/raft/mutants/without.js`
-);
-const recoveries: typeof import('../../replica/core/raft/mutants/recoveries.js') = await import(
-  `${from}/test/replica/core/raft/mutants/recoveries.js`
-);
+import * as recoveries from '../../replica/core/raft/mutants/recoveries.ts?opened';
+import * as mutants from '../../replica/core/raft/mutants/without.ts?opened';
+import { checkReplicas } from './check.ts?opened';
+import { replicaConfigurationNamed } from './configurations.ts';
 
 test('mutant: an entry is lost if a leader changes the members before its first commit', { timeout: 120_000 }, () => {
   const { story } = checkReplicas(replicaConfigurationNamed('raft-removals'), {
@@ -42,20 +34,20 @@ test.each([
   expect(story?.lines.at(-1)).toMatch(harm);
 });
 
-test.each(['UsesFormat2TooEarly', 'TrustsOldAcknowledgements'] as const)(
+test.each([mutants.UsesFormat2TooEarly, mutants.TrustsOldAcknowledgements].map((Group) => [Group.name, Group]))(
   'mutant: %s locks out a member that was rolled back',
   { timeout: 60_000 },
-  (mutant) => {
-    const { story } = checkReplicas(replicaConfigurationNamed('raft-releases'), { Group: mutants[mutant] });
+  (_, Group) => {
+    const { story } = checkReplicas(replicaConfigurationNamed('raft-releases'), { Group });
     expect(story?.lines.at(-1)).toMatch(/format 2 lists ., which runs the previous release/);
   },
 );
 
-test.each(['ChangesUnderALongerLease', 'IgnoresTheStoredGrant'] as const)(
+test.each([mutants.ChangesUnderALongerLease, mutants.IgnoresTheStoredGrant].map((Group) => [Group.name, Group]))(
   'mutant: %s has a lease that outlasts its grants',
   { timeout: 60_000 },
-  (mutant) => {
-    const { story } = checkReplicas(replicaConfigurationNamed('raft-timings'), { Group: mutants[mutant] });
+  (_, Group) => {
+    const { story } = checkReplicas(replicaConfigurationNamed('raft-timings'), { Group });
     expect(story?.lines.at(-1)).toMatch(/no quorum of .* backs a lease/);
   },
 );

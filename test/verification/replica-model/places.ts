@@ -1,20 +1,20 @@
-import { type NodeId, parseNodeId } from '../../../src/base/names.js';
-import { Electorate } from '../../../src/election/core/electorate.js';
-import { Configuration } from '../../../src/replica/core/membership/configuration.js';
+import { type NodeId, parseNodeId } from '../../../src/base/names.ts';
+import { Electorate } from '../../../src/election/core/electorate.ts';
+import { Configuration } from '../../../src/replica/core/membership/configuration.ts';
 import {
   type HardState,
   hardStateOf,
   type LogPosition,
   type LogRecord,
-} from '../../../src/replica/core/replication/log.js';
-import { openLog } from '../../../src/replica/core/replication/log-view.js';
-import type { LogMessage } from '../../../src/replica/core/replication/messages.js';
-import type { ReplicatorEffect } from '../../../src/replica/core/replication/replication-state.js';
+} from '../../../src/replica/core/replication/log.ts';
+import { openLog } from '../../../src/replica/core/replication/log-view.ts';
+import type { LogMessage } from '../../../src/replica/core/replication/messages.ts';
+import type { ReplicatorEffect } from '../../../src/replica/core/replication/replication-state.ts';
 import {
   Replicator,
   type ReplicatorInput,
   type ReplicatorParts,
-} from '../../../src/replica/core/replication/replicator.js';
+} from '../../../src/replica/core/replication/replicator.ts';
 
 export const VOTERS: readonly NodeId[] = ['a', 'b', 'c'].map((id) => parseNodeId(id));
 const ELECTORATE = Object.freeze(new Electorate({ voters: VOTERS, size: VOTERS.length }));

@@ -1,10 +1,10 @@
-import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import type { Step, Visit } from '../model/cluster.js';
-import type { Explorable } from '../model/explorer.js';
-import { FlightSets } from '../model/flight-sets.js';
-import { copyWords } from '../model/state-store.js';
-import type { ReplicaConfiguration } from './configurations.js';
-import { idOf, VOTERS } from './places.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import type { Step, Visit } from '../model/cluster.ts';
+import type { Explorable } from '../model/explorer.ts';
+import { FlightSets } from '../model/flight-sets.ts';
+import { copyWords } from '../model/state-store.ts';
+import type { ReplicaConfiguration } from './configurations.ts';
+import { idOf, VOTERS } from './places.ts';
 import {
   FIRST_TERM,
   isLogMessage,
@@ -12,8 +12,8 @@ import {
   type RaftFlight,
   type RaftMachine,
   RaftMachines,
-} from './raft-machines.js';
-import { countDigits, DIGIT_BITS, digitOf } from './replica-cluster.js';
+} from './raft-machines.ts';
+import { countDigits, DIGIT_BITS, digitOf } from './replica-cluster.ts';
 
 // A state is the three machines, and then these words.
 const FLIGHTS = VOTERS.length;

@@ -1,16 +1,16 @@
-import type { Message } from '../../../src/base/messages.js';
-import { type Settings, settle } from '../../../src/election/core/options.js';
-import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
-import type { LogPosition } from '../../../src/replica/core/replication/log.js';
-import { openLog } from '../../../src/replica/core/replication/log-view.js';
-import type { LogMessage } from '../../../src/replica/core/replication/messages.js';
-import type { FlightSets } from '../model/flight-sets.js';
-import { copyGraph, writeGraph } from '../model/object-graph.js';
-import { PairMap } from '../model/pair-table.js';
-import type { ReplicaConfiguration } from './configurations.js';
-import { forgetThePast, isShared } from './machines.js';
-import { apply, EMPTY_DISK, flush, idOf, type PlaceStorage, SEATS, VOTERS } from './places.js';
+import type { Message } from '../../../src/base/messages.ts';
+import { type Settings, settle } from '../../../src/election/core/options.ts';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.ts';
+import type { LogPosition } from '../../../src/replica/core/replication/log.ts';
+import { openLog } from '../../../src/replica/core/replication/log-view.ts';
+import type { LogMessage } from '../../../src/replica/core/replication/messages.ts';
+import type { FlightSets } from '../model/flight-sets.ts';
+import { copyGraph, writeGraph } from '../model/object-graph.ts';
+import { PairMap } from '../model/pair-table.ts';
+import type { ReplicaConfiguration } from './configurations.ts';
+import { forgetThePast, isShared } from './machines.ts';
+import { apply, EMPTY_DISK, flush, idOf, type PlaceStorage, SEATS, VOTERS } from './places.ts';
 
 /** The things that can happen to one machine. Some come with a number, their detail. */
 export const RAFT_EVENT = {

@@ -1,5 +1,5 @@
-import * as mutants from '../../replica/core/raft/mutants/reads.js';
-import { STALE_READ } from './read-cluster.js';
+import * as mutants from '../../replica/core/raft/mutants/reads.ts';
+import { STALE_READ } from './read-cluster.ts';
 
 const ROWS = [
   ['read-before-first-commit', '23', 'reads-quorum', mutants.ReadsBeforeItsFirstCommit],

@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../src/base/names.js';
-import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import type { RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
-import type { ReadRequest, ReadRoundAnswer } from '../../../src/replica/core/replication/messages.js';
-import type { ReadBounds, ReplicaConfiguration } from './configurations.js';
+import type { NodeId } from '../../../src/base/names.ts';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import type { RaftEffect } from '../../../src/replica/core/raft/raft-io.ts';
+import type { ReadRequest, ReadRoundAnswer } from '../../../src/replica/core/replication/messages.ts';
+import type { ReadBounds, ReplicaConfiguration } from './configurations.ts';
 import {
   between,
   type Disk,
@@ -14,7 +14,7 @@ import {
   type Machine,
   type Move,
   type World,
-} from './exchange-cluster.js';
+} from './exchange-cluster.ts';
 
 export const STALE_READ = 'a stale read';
 
@@ -38,7 +38,7 @@ interface ReadingMachine extends Machine {
   responses?: readonly ReadRoundAnswer[];
 }
 
-/** The private fields of `RaftReads` and `ReadIndex`, as the model's copy of the core names them. */
+/** The private fields of `RaftReads` and `ReadIndex`, as the opened core names them. */
 interface OpenedReads {
   readonly $early: readonly ReadRequest[] | undefined;
   readonly $rounds?: {

@@ -1,4 +1,4 @@
-import type { CopyFinding, RecoveryOutcome, SurvivingCopy } from '../../../src/host/core/surviving-copies.js';
+import type { CopyFinding, RecoveryOutcome, SurvivingCopy } from '../../../src/host/core/surviving-copies.ts';
 
 export const READ_FAULT_INVARIANTS = {
   salvageable: 'a copy with data is dropped only if both reads found it damaged',

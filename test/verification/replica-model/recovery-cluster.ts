@@ -1,9 +1,9 @@
-import { clusterIdOf } from '../../../src/replica/core/membership/roster.js';
-import type { SeatList } from '../../../src/replica/core/membership/seats.js';
-import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
-import type { recoveryRecords } from '../../../src/replica/core/raft/recovery.js';
-import type { RecoveryBounds, ReplicaConfiguration } from './configurations.js';
+import { clusterIdOf } from '../../../src/replica/core/membership/roster.ts';
+import type { SeatList } from '../../../src/replica/core/membership/seats.ts';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.ts';
+import type { recoveryRecords } from '../../../src/replica/core/raft/recovery.ts';
+import type { RecoveryBounds, ReplicaConfiguration } from './configurations.ts';
 import {
   between,
   type Disk,
@@ -16,7 +16,7 @@ import {
   TIMINGS,
   type World,
   written,
-} from './exchange-cluster.js';
+} from './exchange-cluster.ts';
 
 export interface RecoveryParts {
   readonly Group: typeof RaftGroup;

@@ -1,9 +1,9 @@
-import { type NodeId, parseNodeId } from '../../../src/base/names.js';
-import { findMember } from '../../../src/replica/core/membership/roster.js';
-import type { SeatList } from '../../../src/replica/core/membership/seats.js';
-import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import type { RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
-import type { ReleaseBounds, ReplicaConfiguration } from './configurations.js';
+import { type NodeId, parseNodeId } from '../../../src/base/names.ts';
+import { findMember } from '../../../src/replica/core/membership/roster.ts';
+import type { SeatList } from '../../../src/replica/core/membership/seats.ts';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import type { RaftEffect } from '../../../src/replica/core/raft/raft-io.ts';
+import type { ReleaseBounds, ReplicaConfiguration } from './configurations.ts';
 import {
   between,
   ExchangeCluster,
@@ -13,7 +13,7 @@ import {
   type Machine,
   type Move,
   type World,
-} from './exchange-cluster.js';
+} from './exchange-cluster.ts';
 
 const OLD_LEADER = 'a leader of the previous release';
 const FORMAT_2 = 'format 2 on all machines';

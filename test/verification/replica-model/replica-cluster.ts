@@ -1,14 +1,14 @@
-import { candidateOf, mayVoteFor } from '../../../src/replica/core/raft/candidate.js';
-import type { LogPosition } from '../../../src/replica/core/replication/log.js';
-import type { ReplicatorParts } from '../../../src/replica/core/replication/replicator.js';
-import type { Step, Visit } from '../model/cluster.js';
-import type { Explorable } from '../model/explorer.js';
-import { FlightSets } from '../model/flight-sets.js';
-import { PairTable } from '../model/pair-table.js';
-import { copyWords } from '../model/state-store.js';
-import type { ReplicaConfiguration } from './configurations.js';
-import { EVENT, ReplicaMachines, voteOf } from './machines.js';
-import { idOf, type ReplicaFlight, type ReplicaPlace, VOTERS } from './places.js';
+import { candidateOf, mayVoteFor } from '../../../src/replica/core/raft/candidate.ts';
+import type { LogPosition } from '../../../src/replica/core/replication/log.ts';
+import type { ReplicatorParts } from '../../../src/replica/core/replication/replicator.ts';
+import type { Step, Visit } from '../model/cluster.ts';
+import type { Explorable } from '../model/explorer.ts';
+import { FlightSets } from '../model/flight-sets.ts';
+import { PairTable } from '../model/pair-table.ts';
+import { copyWords } from '../model/state-store.ts';
+import type { ReplicaConfiguration } from './configurations.ts';
+import { EVENT, ReplicaMachines, voteOf } from './machines.ts';
+import { idOf, type ReplicaFlight, type ReplicaPlace, VOTERS } from './places.ts';
 
 // The `input` of a step is an event of its voter, or one of these three. Its `outcome` is the detail.
 /** The voter is elected by the one in the detail, which makes two of three. */

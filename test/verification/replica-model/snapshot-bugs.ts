@@ -1,14 +1,14 @@
-import { RAFT_PARTS, RaftGroup, type RaftParts } from '../../../src/replica/core/raft/raft-group.js';
-import type { RaftGroupOptions } from '../../../src/replica/core/raft/raft-state.js';
+import { RAFT_PARTS, RaftGroup, type RaftParts } from '../../../src/replica/core/raft/raft-group.ts';
+import type { RaftGroupOptions } from '../../../src/replica/core/raft/raft-state.ts';
 import {
   type IncomingSnapshot,
   IncomingSnapshots,
-} from '../../../src/replica/core/raft/snapshots/incoming-snapshots.js';
-import { OutgoingSnapshots } from '../../../src/replica/core/raft/snapshots/outgoing-snapshots.js';
-import type { SnapshotPart } from '../../../src/replica/core/replication/messages.js';
-import { SnapshotInbox } from '../../../src/replica/core/replication/snapshot-inbox.js';
-import type { ReplicaBug } from './bugs.js';
-import { SNAPSHOT_INVARIANTS } from './snapshot-machines.js';
+} from '../../../src/replica/core/raft/snapshots/incoming-snapshots.ts';
+import { OutgoingSnapshots } from '../../../src/replica/core/raft/snapshots/outgoing-snapshots.ts';
+import type { SnapshotPart } from '../../../src/replica/core/replication/messages.ts';
+import { SnapshotInbox } from '../../../src/replica/core/replication/snapshot-inbox.ts';
+import type { ReplicaBug } from './bugs.ts';
+import { SNAPSHOT_INVARIANTS } from './snapshot-machines.ts';
 
 function splicing(field: 'term' | 'index' | 'length'): typeof IncomingSnapshots {
   return class extends IncomingSnapshots {

@@ -1,12 +1,12 @@
-import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import type { SnapshotMessage } from '../../../src/replica/core/raft/snapshots/snapshot-io.js';
-import type { Step, Visit } from '../model/cluster.js';
-import type { Explorable } from '../model/explorer.js';
-import { copyGraph, writeGraph } from '../model/object-graph.js';
-import { forgetThePast, isShared } from './machines.js';
-import { idOf } from './places.js';
-import type { TransferBounds } from './snapshot-configurations.js';
-import { FOLLOWER, noOutcome, ReceivingMachine, SendingMachine, type SnapshotMachine } from './snapshot-machines.js';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import type { SnapshotMessage } from '../../../src/replica/core/raft/snapshots/snapshot-io.ts';
+import type { Step, Visit } from '../model/cluster.ts';
+import type { Explorable } from '../model/explorer.ts';
+import { copyGraph, writeGraph } from '../model/object-graph.ts';
+import { forgetThePast, isShared } from './machines.ts';
+import { idOf } from './places.ts';
+import type { TransferBounds } from './snapshot-configurations.ts';
+import { FOLLOWER, noOutcome, ReceivingMachine, SendingMachine, type SnapshotMachine } from './snapshot-machines.ts';
 
 /** A state is three machines, the links from `a` and `b` to the follower, the two links back, and the number of faults. */
 const [LINKS, LINKS_BACK, FAULTS] = [3, 5, 7];

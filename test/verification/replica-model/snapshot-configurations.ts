@@ -1,5 +1,5 @@
-import type { ReplicaConfiguration } from './configurations.js';
-import type { SnapshotSetting } from './snapshot-machines.js';
+import type { ReplicaConfiguration } from './configurations.ts';
+import type { SnapshotSetting } from './snapshot-machines.ts';
 
 export interface TransferBounds extends Pick<SnapshotSetting, 'senders'> {
   /** The number of lost, repeated or reordered messages, timeouts, and restarts of the follower, taken together. */

@@ -1,19 +1,19 @@
-import { GraftError } from '../../../src/base/errors.js';
-import type { Message } from '../../../src/base/messages.js';
-import { settle } from '../../../src/election/core/options.js';
-import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
-import { STALLED_AFTER_MS } from '../../../src/replica/core/raft/snapshots/incoming-snapshots.js';
+import { GraftError } from '../../../src/base/errors.ts';
+import type { Message } from '../../../src/base/messages.ts';
+import { settle } from '../../../src/election/core/options.ts';
+import type { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.ts';
+import { STALLED_AFTER_MS } from '../../../src/replica/core/raft/snapshots/incoming-snapshots.ts';
 import type {
   ReceiverEvent,
   ReceiverTask,
   SenderResult,
   SenderTask,
   SnapshotMessage,
-} from '../../../src/replica/core/raft/snapshots/snapshot-io.js';
-import type { LogPosition } from '../../../src/replica/core/replication/log.js';
-import { openLog } from '../../../src/replica/core/replication/log-view.js';
-import { EMPTY_DISK, flush, idOf, type PlaceStorage, SEATS, VOTERS } from './places.js';
+} from '../../../src/replica/core/raft/snapshots/snapshot-io.ts';
+import type { LogPosition } from '../../../src/replica/core/replication/log.ts';
+import { openLog } from '../../../src/replica/core/replication/log-view.ts';
+import { EMPTY_DISK, flush, idOf, type PlaceStorage, SEATS, VOTERS } from './places.ts';
 
 export const SNAPSHOT_INVARIANTS = {
   whole: 'a durable snapshot has the bytes of one sender',

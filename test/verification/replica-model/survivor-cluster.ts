@@ -1,12 +1,12 @@
-import type { RecoveryOutcome, SurvivingCopy } from '../../../src/host/core/surviving-copies.js';
-import { clusterIdOf, listOf, rosterOf } from '../../../src/replica/core/membership/roster.js';
-import type { SeatList } from '../../../src/replica/core/membership/seats.js';
-import { RaftGroup } from '../../../src/replica/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.js';
-import { recoveryRecords } from '../../../src/replica/core/raft/recovery.js';
-import type { LogRecord } from '../../../src/replica/core/replication/log.js';
-import { openLog } from '../../../src/replica/core/replication/log-view.js';
-import type { ReplicaConfiguration, SurvivorBounds } from './configurations.js';
+import type { RecoveryOutcome, SurvivingCopy } from '../../../src/host/core/surviving-copies.ts';
+import { clusterIdOf, listOf, rosterOf } from '../../../src/replica/core/membership/roster.ts';
+import type { SeatList } from '../../../src/replica/core/membership/seats.ts';
+import { RaftGroup } from '../../../src/replica/core/raft/raft-group.ts';
+import type { PostedRaftInput, RaftEffect } from '../../../src/replica/core/raft/raft-io.ts';
+import { recoveryRecords } from '../../../src/replica/core/raft/recovery.ts';
+import type { LogRecord } from '../../../src/replica/core/replication/log.ts';
+import { openLog } from '../../../src/replica/core/replication/log-view.ts';
+import type { ReplicaConfiguration, SurvivorBounds } from './configurations.ts';
 import {
   type Disk,
   EPOCH_MS,
@@ -18,8 +18,8 @@ import {
   TIMINGS,
   type World,
   written,
-} from './exchange-cluster.js';
-import { checkReadFaults, READ_FAULT_INVARIANTS } from './read-faults.js';
+} from './exchange-cluster.ts';
+import { checkReadFaults, READ_FAULT_INVARIANTS } from './read-faults.ts';
 
 export const SURVIVOR_INVARIANTS = {
   ...READ_FAULT_INVARIANTS,

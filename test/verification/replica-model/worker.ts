@@ -1,7 +1,7 @@
-import { serveJobs } from '../model/jobs.js';
-import { progressOf } from '../model/report.js';
-import { checkReplicas } from './check.js';
-import { replicaConfigurationNamed } from './configurations.js';
+import { serveJobs } from '../model/jobs.ts';
+import { progressOf } from '../model/report.ts';
+import { checkReplicas } from './check.ts';
+import { replicaConfigurationNamed } from './configurations.ts';
 
 serveJobs(({ name, mostStates }) =>
   checkReplicas(replicaConfigurationNamed(name), { mostStates, onProgress: progressOf(name) }),

@@ -1,10 +1,10 @@
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { decodeFrame, encodeFrame } from '../../../src/election/wire/codec.js';
-import { Replica } from '../../../src/replica/index.js';
-import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { seededRng } from '../../../src/testing/index.js';
-import { StoryWorld } from '../simulation/story-world.js';
-import { Tally } from './simulated-replicas.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import { decodeFrame, encodeFrame } from '../../../src/election/wire/codec.ts';
+import { Replica } from '../../../src/replica/index.ts';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.ts';
+import { seededRng } from '../../../src/testing/index.ts';
+import { StoryWorld } from '../simulation/story-world.ts';
+import { Tally } from './simulated-replicas.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 const EVERYTHING = ['election', 'log'];

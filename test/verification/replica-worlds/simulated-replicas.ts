@@ -1,12 +1,12 @@
-import type { GraftError } from '../../../src/base/errors.js';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import { type Entry, Replica, type ReplicationOptions, type StateMachine } from '../../../src/replica/index.js';
-import { timePassed } from '../../../src/runtime/timeouts.js';
-import type { SimulatedDisk } from '../../../src/testing/disk/simulated-disk.js';
-import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.js';
-import { MockRpcDriver, NodeClock, seededRng } from '../../../src/testing/index.js';
-import { BusyClock } from '../../host/busy-clock.js';
-import { StoryWorld } from '../simulation/story-world.js';
+import type { GraftError } from '../../../src/base/errors.ts';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import { type Entry, Replica, type ReplicationOptions, type StateMachine } from '../../../src/replica/index.ts';
+import { timePassed } from '../../../src/runtime/timeouts.ts';
+import type { SimulatedDisk } from '../../../src/testing/disk/simulated-disk.ts';
+import { SimulatedLogStorage } from '../../../src/testing/disk/simulated-log-storage.ts';
+import { MockRpcDriver, NodeClock, seededRng } from '../../../src/testing/index.ts';
+import { BusyClock } from '../../host/busy-clock.ts';
+import { StoryWorld } from '../simulation/story-world.ts';
 
 /** Counts the commands that it is given, and their bytes. */
 export class Tally implements StateMachine<string, number> {

@@ -1,8 +1,8 @@
 /** The lease against clocks that disagree and processes that stand still: rule 8. */
 import { describe, expect, test } from 'vitest';
-import { BEAT, type Cluster, type ClusterOptions, ELECTION, LEASE, MAX, MIN, ONE_WAY } from './cluster.js';
-import { InvariantViolation } from './invariants.js';
-import { play, simulated } from './simulated.js';
+import { BEAT, type Cluster, type ClusterOptions, ELECTION, LEASE, MAX, MIN, ONE_WAY } from './cluster.ts';
+import { InvariantViolation } from './invariants.ts';
+import { play, simulated } from './simulated.ts';
 
 /** Of `leader`'s loss and the gain that came next. */
 function lossAndGain(cluster: Cluster, leader: string): { readonly lostMs: number; readonly gainedMs: number } {

@@ -1,14 +1,14 @@
 import { AssertionError } from 'node:assert';
-import type { Rng } from '../../../src/base/random.js';
-import { DEFAULT_TIMINGS } from '../../../src/base/timings.js';
-import { type GraftError, Node, type StateChange, type TermLog, type Timings } from '../../../src/index.js';
-import { type Clock, steplessClock } from '../../../src/runtime/clock.js';
-import { UPTIME_STEP_MS } from '../../../src/runtime/machine-clocks.js';
-import { Machine, type MachineDeps, type SimulatedProcess } from '../../../src/testing/engine/machine.js';
-import type { LinkConditions, NodeClock } from '../../../src/testing/index.js';
-import { Disk } from './disk.js';
-import { Invariants, type LeadershipChange } from './invariants.js';
-import { StoryWorld } from './story-world.js';
+import type { Rng } from '../../../src/base/random.ts';
+import { DEFAULT_TIMINGS } from '../../../src/base/timings.ts';
+import { type GraftError, Node, type StateChange, type TermLog, type Timings } from '../../../src/index.ts';
+import { type Clock, steplessClock } from '../../../src/runtime/clock.ts';
+import { UPTIME_STEP_MS } from '../../../src/runtime/machine-clocks.ts';
+import { Machine, type MachineDeps, type SimulatedProcess } from '../../../src/testing/engine/machine.ts';
+import type { LinkConditions, NodeClock } from '../../../src/testing/index.ts';
+import { Disk } from './disk.ts';
+import { Invariants, type LeadershipChange } from './invariants.ts';
+import { StoryWorld } from './story-world.ts';
 
 export const { electionTimeoutMinMs: MIN, electionTimeoutMaxMs: MAX, heartbeatIntervalMs: BEAT } = DEFAULT_TIMINGS;
 const { maxClockDrift } = DEFAULT_TIMINGS;

@@ -1,6 +1,6 @@
-import type { Rng } from '../../../src/base/random.js';
-import { type DurableState, GraftError, type TermLog } from '../../../src/index.js';
-import type { NodeClock } from '../../../src/testing/index.js';
+import type { Rng } from '../../../src/base/random.ts';
+import { type DurableState, GraftError, type TermLog } from '../../../src/index.ts';
+import type { NodeClock } from '../../../src/testing/index.ts';
 
 /** The faults of writes to a disk. */
 export interface DiskFaults {

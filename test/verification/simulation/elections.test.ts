@@ -1,8 +1,8 @@
 /** Elections on a network that is whole: real nodes, simulated time. Rules 5, 7, 8 and 10. */
 import { describe, expect, test } from 'vitest';
-import { decodeFrame } from '../../../src/election/wire/codec.js';
-import { BEAT, type Cluster, ELECTION, MAX, MIN, ONE_WAY } from './cluster.js';
-import { simulated } from './simulated.js';
+import { decodeFrame } from '../../../src/election/wire/codec.ts';
+import { BEAT, type Cluster, ELECTION, MAX, MIN, ONE_WAY } from './cluster.ts';
+import { simulated } from './simulated.ts';
 
 /** When the last heartbeat of any node left. */
 function lastHeartbeat(cluster: Cluster): () => number {

@@ -2,11 +2,11 @@
  * The judge itself: each invariant is shown a world that breaks it, and whole clusters whose protection was taken away.
  */
 import { describe, expect, test } from 'vitest';
-import { parseClusterName, parseNodeId } from '../../../src/base/names.js';
-import type { TermLog } from '../../../src/index.js';
-import { BEAT, MAX } from './cluster.js';
-import { Invariants, InvariantViolation, type LeadershipChange, type View } from './invariants.js';
-import { play } from './simulated.js';
+import { parseClusterName, parseNodeId } from '../../../src/base/names.ts';
+import type { TermLog } from '../../../src/index.ts';
+import { BEAT, MAX } from './cluster.ts';
+import { Invariants, InvariantViolation, type LeadershipChange, type View } from './invariants.ts';
+import { play } from './simulated.ts';
 
 function view(id: string, term: number, leads = false): View {
   return { id, term, isLeader: () => leads };

@@ -1,9 +1,9 @@
 /** Everything at once: many seeds, each 20 simulated seconds of faults; then the world heals and a leader is owed. */
 import { expect, test } from 'vitest';
-import { seededRng } from '../../../src/testing/index.js';
-import { type Cluster, type ClusterOptions, MAX } from './cluster.js';
-import type { DiskFaults } from './disk.js';
-import { play, seeds } from './simulated.js';
+import { seededRng } from '../../../src/testing/index.ts';
+import { type Cluster, type ClusterOptions, MAX } from './cluster.ts';
+import type { DiskFaults } from './disk.ts';
+import { play, seeds } from './simulated.ts';
 
 const FAULTY_MS = 20_000;
 /** The longest that a message is under way. */

@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
 import { expect } from 'vitest';
-import { type Rounds, rounds } from '../../support/rounds.js';
-import { Cluster, type ClusterOptions } from './cluster.js';
+import { type Rounds, rounds } from '../../support/rounds.ts';
+import { Cluster, type ClusterOptions } from './cluster.ts';
 
 const SEEDS_EACH: Rounds = { quick: 1, all: 3 };
 

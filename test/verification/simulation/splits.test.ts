@@ -1,7 +1,7 @@
 /** A network in groups that hear only their own, and its healing: rules 6, 8 and 11. */
 import { describe, expect, test } from 'vitest';
-import { BEAT, type Cluster, ELECTION, LEASE, MAX, MIN, ONE_WAY } from './cluster.js';
-import { simulated } from './simulated.js';
+import { BEAT, type Cluster, ELECTION, LEASE, MAX, MIN, ONE_WAY } from './cluster.ts';
+import { simulated } from './simulated.ts';
 
 /** `leader` and as many others as it takes, and the rest. */
 function sides(cluster: Cluster, leader: string, withLeader: number): [string[], string[]] {

@@ -1,16 +1,16 @@
-import type { Rng } from '../../../src/base/random.js';
-import { DEFAULT_LIMIT_MS } from '../../../src/testing/clock/simulated-clock.js';
-import type { Note } from '../../../src/testing/engine/coverage.js';
-import type { EndOfFault } from '../../../src/testing/engine/fault-injector.js';
+import type { Rng } from '../../../src/base/random.ts';
+import { DEFAULT_LIMIT_MS } from '../../../src/testing/clock/simulated-clock.ts';
+import type { Note } from '../../../src/testing/engine/coverage.ts';
+import type { EndOfFault } from '../../../src/testing/engine/fault-injector.ts';
 import {
   CALM_NETWORK,
   type CommonFault,
   describeCommonFault,
   type NetworkPlan,
-} from '../../../src/testing/engine/plan.js';
-import { Simulation } from '../../../src/testing/engine/simulation.js';
-import type { FrameFacts } from '../../../src/testing/network/memory-network.js';
-import { seededRng } from '../../../src/testing/random.js';
+} from '../../../src/testing/engine/plan.ts';
+import { Simulation } from '../../../src/testing/engine/simulation.ts';
+import type { FrameFacts } from '../../../src/testing/network/memory-network.ts';
+import { seededRng } from '../../../src/testing/random.ts';
 
 interface StoryPlan {
   readonly seed: number;

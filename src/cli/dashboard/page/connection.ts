@@ -1,6 +1,6 @@
-import { elapsed } from '../../text/time-text.js';
-import type { Greeting, PageUpdate } from '../page-protocol.js';
-import { byId, setText } from './elements.js';
+import { elapsed } from '../../text/time-text.ts';
+import type { Greeting, PageUpdate } from '../page-protocol.ts';
+import { byId, setText } from './elements.ts';
 
 /** Renders a snapshot, and returns whether the poll behind it got any response. */
 type Render<Shown> = (snapshot: Shown, greeting: Greeting) => boolean;
@@ -67,7 +67,8 @@ export class Connection {
     } catch {
       // Browsers do not say why a request has failed.
     }
-    this.#failure = `no connection to graft dashboard${status}; trying again`;
+    const age = this.#version === undefined ? '' : `. Last update ${elapsed(this.ageMs)} ago`;
+    this.#failure = `no connection to graft dashboard${status}; trying again${age}`;
     this.#snapshotId = '';
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     return undefined;

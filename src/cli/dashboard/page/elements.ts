@@ -48,6 +48,11 @@ export function setText(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text;
 }
 
+/** Writes the time of day in UTC, like the times of schedules. */
+export function utcTime(atMs: number): string {
+  return new Date(atMs).toISOString().slice('0000-00-00T'.length);
+}
+
 /** Rows by key. A row keeps its element, and so the focus or selection that the reader has in it. */
 export class KeyedRows<Row extends { readonly element: Element }> {
   readonly #parent: Element;

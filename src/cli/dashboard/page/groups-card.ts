@@ -1,5 +1,5 @@
-import type { Snapshot } from '../page-protocol.js';
-import { byId, html, KeyedRows, setText } from './elements.js';
+import type { Snapshot } from '../page-protocol.ts';
+import { byId, html, KeyedRows, setText } from './elements.ts';
 
 interface Part {
   readonly element: HTMLElement;

@@ -1,13 +1,13 @@
 // The page of graft dashboard. Each snapshot contains everything, so the page is complete even if it missed some.
-import type { Greeting, Snapshot } from '../page-protocol.js';
-import { Connection } from './connection.js';
-import { byId, setText } from './elements.js';
-import { GroupsCard } from './groups-card.js';
-import { NodeTable, StepDown } from './node-table.js';
-import { Ring } from './ring.js';
-import { SchedulesCard } from './schedules-card.js';
-import { ChangeList, hasAnswers, Summary } from './summary.js';
-import { Timeline } from './timeline.js';
+import type { Greeting, Snapshot } from '../page-protocol.ts';
+import { Connection } from './connection.ts';
+import { byId, setText } from './elements.ts';
+import { GroupsCard } from './groups-card.ts';
+import { NodeTable, StepDown } from './node-table.ts';
+import { Ring } from './ring.ts';
+import { SchedulesCard } from './schedules-card.ts';
+import { ChangeList, hasAnswers, Summary } from './summary.ts';
+import { Timeline } from './timeline.ts';
 
 /**
  * Milliseconds between two frames. This is often enough for a smooth movement. More would waste power, since the page

@@ -1,4 +1,4 @@
-import type { NodeView, Snapshot } from '../page-protocol.js';
+import type { NodeView, Snapshot } from '../page-protocol.ts';
 
 type MemberRole = 'leader' | 'follower' | 'candidate' | 'observer' | 'learner' | 'closed' | 'missing';
 
@@ -20,10 +20,10 @@ export interface ClusterMember {
 
 /** Lists the members by id. The order does not change when a member falls silent or becomes leader. */
 export function membersOf(snapshot: Snapshot): readonly ClusterMember[] {
-  const { nodes, missing, unnamedMissing } = snapshot;
+  const { nodes, missing, missingLearners, unnamedMissing } = snapshot;
   const leading = leadingNode(snapshot);
   const link: LinkState = leading === undefined ? 'none' : 'silent';
-  const silent = missing.map((id) => ({ key: id, id }));
+  const silent = [...missing, ...missingLearners].map((id) => ({ key: id, id }));
   const unnamed = Array.from({ length: unnamedMissing }, (_, index) => ({ key: `?${index}`, id: '?' }));
   const members: readonly ClusterMember[] = [
     ...nodes.map((node, index) => memberOf(node, nodes.findIndex(({ id }) => id === node.id) !== index, leading)),

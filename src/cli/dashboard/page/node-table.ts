@@ -1,8 +1,8 @@
-import { brief, elapsed } from '../../text/time-text.js';
-import { type HandOverRequest, type NodeView, type Snapshot, TOKEN_HEADER } from '../page-protocol.js';
-import { fetchWithin } from './connection.js';
-import { byId, html, KeyedRows, setText } from './elements.js';
-import { type ClusterMember, leadingNode, linkText, membersOf, roleText, workText } from './members.js';
+import { brief, elapsed } from '../../text/time-text.ts';
+import { type HandOverRequest, type NodeView, type Snapshot, TOKEN_HEADER } from '../page-protocol.ts';
+import { fetchWithin } from './connection.ts';
+import { byId, html, KeyedRows, setText } from './elements.ts';
+import { type ClusterMember, leadingNode, linkText, membersOf, roleText, workText } from './members.ts';
 
 /** The style hides these unless the table has a replica. */
 const REPLICA_COLUMNS = ['Counts', 'Committed', 'Applied', 'Behind'] as const;
@@ -49,7 +49,7 @@ export class NodeTable {
       () => new NodeRow(this.#onHandOver),
     );
     const canHandOver = canStepDown && snapshot.leader !== null && snapshot.obstacle === null;
-    for (const [index, member] of members.entries()) rows[index]?.show(member, snapshot.leader, canHandOver);
+    for (const [index, member] of members.entries()) rows[index]?.show(member, snapshot, canHandOver);
   }
 }
 
@@ -87,11 +87,14 @@ class NodeRow {
     this.element.append(...this.#cells.values(), html('td', { role: 'cell', class: 'action' }, this.#button));
   }
 
-  show(member: ClusterMember, leader: string | null, canHandOver: boolean): void {
+  show(member: ClusterMember, { leader, missingLearners }: Snapshot, canHandOver: boolean): void {
     const { id, role, node, link } = member;
     this.element.className = `row-${role} heard-${link}`;
+    this.element.classList.toggle('lagging', node?.isLagging === true);
     this.#set('Node', id);
     const parts = [roleText(member), workText(member), linkText(member, leader)];
+    if (node?.isLagging) parts.push('lags');
+    if (missingLearners.includes(id)) parts.push('not a voter');
     this.#set('Role', parts.filter((text) => text !== '').join(', '));
     this.#set('Term', node === undefined ? '' : String(node.term));
     this.#set('Lease left', role === 'leader' ? brief(node?.leaseLeftMs ?? Number.POSITIVE_INFINITY) : '');
@@ -133,8 +136,8 @@ const STEP_DOWN_TIMEOUT_MS = 70_000;
 interface Outcome {
   readonly state: 'asking' | 'done' | 'failed';
   readonly text: string;
-  /** The term of the leader that the text names. The text is shown only while that node leads. */
-  readonly term?: number;
+  /** The text is shown only in this term. For a failure, it is the last term that had a leader. */
+  readonly term?: number | undefined;
 }
 
 /** Makes the leader hand over, after the reader has confirmed it. */
@@ -142,6 +145,7 @@ export class StepDown {
   readonly #dialog = dialogOf('step-down');
   #token: string | null = null;
   #leading: NodeView | undefined;
+  #lastLedTerm: number | undefined;
   #request: HandOverRequest | undefined;
   #outcome: Outcome = { state: 'asking', text: '' };
 
@@ -150,13 +154,15 @@ export class StepDown {
     byId('step-down-yes').addEventListener('click', async () => {
       this.#dialog.close();
       this.#showOutcome({ state: 'asking', text: 'Asking the leader to hand over …' });
-      this.#showOutcome(await this.#send());
+      const outcome = await this.#send();
+      this.#showOutcome({ term: this.#lastLedTerm, ...outcome });
     });
   }
 
   show(snapshot: Snapshot, token: string | null): void {
     this.#token = token;
     this.#leading = leadingNode(snapshot);
+    this.#lastLedTerm = this.#leading?.term ?? this.#lastLedTerm;
     this.#showOutcome(this.#outcome);
   }
 
@@ -194,7 +200,8 @@ export class StepDown {
     this.#outcome = outcome;
     const { state, text, term } = outcome;
     byId('outcome').dataset['state'] = state;
-    setText(byId('outcome'), term === undefined || term === this.#leading?.term ? text : '');
+    const currentTerm = state === 'failed' ? this.#lastLedTerm : this.#leading?.term;
+    setText(byId('outcome'), term === undefined || term === currentTerm ? text : '');
   }
 }
 

@@ -1,6 +1,6 @@
-import type { Snapshot } from '../page-protocol.js';
-import { setText, svg } from './elements.js';
-import { type ClusterMember, leadingNode, listed, membersOf, roleText, shortIds } from './members.js';
+import type { Snapshot } from '../page-protocol.ts';
+import { setText, svg } from './elements.ts';
+import { type ClusterMember, leadingNode, listed, membersOf, roleText, shortIds } from './members.ts';
 
 const LEASE_GAP = 9;
 

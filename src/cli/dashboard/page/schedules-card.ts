@@ -1,5 +1,5 @@
-import type { RunView, ScheduleView, Snapshot } from '../page-protocol.js';
-import { byId, html, KeyedRows, setText } from './elements.js';
+import type { RunView, ScheduleView, Snapshot } from '../page-protocol.ts';
+import { byId, html, KeyedRows, setText } from './elements.ts';
 
 const FIELDS = [
   ['lastRun', 'Last run'],
@@ -40,12 +40,12 @@ class ScheduleRow {
   }
 
   show(schedule: ScheduleView): void {
-    const { pattern, state, error, runs } = schedule;
+    const { pattern, state, error, failedOn, runs } = schedule;
     setText(this.#pattern, pattern);
     this.#state.dataset['tone'] = state.tone;
     setText(this.#state, state.text);
     for (const { field, value } of this.#fields) setText(value, schedule[field]);
-    setText(this.#error, error === '' ? '' : `Last error: ${error}`);
+    setText(this.#error, error === '' ? '' : `Last error: ${error} (see the log of ${failedOn})`);
     this.#history.hidden = runs.length === 0 && schedule.lastRun === '-';
     this.#hint.hidden = runs.length > 0;
     // The key is the content, so a run that has not changed keeps the reader's selection.

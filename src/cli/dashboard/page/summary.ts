@@ -1,7 +1,7 @@
-import { clockTime, elapsed } from '../../text/time-text.js';
-import type { PastChange, Snapshot } from '../page-protocol.js';
-import { byId, html, KeyedRows, scrollingList, setText } from './elements.js';
-import { isVoter } from './members.js';
+import { elapsed } from '../../text/time-text.ts';
+import type { PastChange, Snapshot } from '../page-protocol.ts';
+import { byId, html, KeyedRows, scrollingList, setText, utcTime } from './elements.ts';
+import { isVoter } from './members.ts';
 
 /** The top of the page: the leader, the number of answers, and all problems. */
 export class Summary {
@@ -55,9 +55,10 @@ function voterCountsOf({ nodes, missing, unnamedMissing }: Snapshot): Record<'an
 
 /** Returns how long the cluster has had no leader, for the line below the headline. */
 export function sinceNobodyLeads({ obstacle, periods, atMs }: Snapshot): readonly string[] {
-  const last = periods.at(-1);
-  if (obstacle !== null || last?.kind !== 'nobody' || atMs - last.sinceMs < 1_000) return [];
-  return [`nobody leads for ${elapsed(atMs - last.sinceMs)}`];
+  const [first, ...later] = periods.slice(periods.findLastIndex(({ leader }) => leader !== null) + 1);
+  if (obstacle !== null || periods.at(-1)?.kind !== 'nobody' || !first || atMs - first.sinceMs < 1_000) return [];
+  // There may have been a leader while the cluster was unreachable.
+  return [`nobody leads for ${later.length > 0 ? 'up to ' : ''}${elapsed(atMs - first.sinceMs)}`];
 }
 
 /**
@@ -91,6 +92,6 @@ export class ChangeList {
 
 function lineOf(change: PastChange | undefined): Element {
   const { kind = 'state', text = '', atMs = 0 } = change ?? {};
-  const time = html('time', { datetime: new Date(atMs).toISOString() }, clockTime(atMs));
+  const time = html('time', { datetime: new Date(atMs).toISOString() }, utcTime(atMs));
   return html('li', { class: `change change-${kind}` }, time, html('span', {}, text));
 }

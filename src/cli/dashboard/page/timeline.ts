@@ -1,7 +1,7 @@
-import { clockTime, elapsed } from '../../text/time-text.js';
-import type { LeaderPeriod, Snapshot } from '../page-protocol.js';
-import { byId, html, KeyedRows, scrollingList, setText, svg } from './elements.js';
-import { shortIds } from './members.js';
+import { elapsed } from '../../text/time-text.ts';
+import type { LeaderPeriod, Snapshot } from '../page-protocol.ts';
+import { byId, html, KeyedRows, scrollingList, setText, svg, utcTime } from './elements.ts';
+import { shortIds } from './members.ts';
 
 const LANE_PX = 30;
 /** The minimum width of a bar, so that a leadership of a millisecond can be seen. */
@@ -68,7 +68,7 @@ class PeriodRow {
   show(period: LeaderPeriod, nowMs: number): void {
     this.element.className = `period period-${period.kind}`;
     this.#time.dateTime = new Date(period.sinceMs).toISOString();
-    setText(this.#time, clockTime(period.sinceMs));
+    setText(this.#time, utcTime(period.sinceMs));
     setText(this.#text, periodText(period, nowMs));
   }
 }

@@ -1,5 +1,5 @@
-import type { ProcessSession } from './process-tree.js';
-import type { Margins, ProgramLeaseEnd } from './watchdog.js';
+import type { ProcessSession } from './process-tree.ts';
+import type { Margins, ProgramLeaseEnd } from './watchdog.ts';
 
 /** The program to run, and its deadlines. */
 export interface RunSpec {

@@ -1,11 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { GraftError } from '../../../base/errors.js';
-import type { FromGuard, ProgramEnd, RenewedRun, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
-import { ProcessTable } from './process-table.js';
-import { ProcessTree } from './process-tree.js';
-import { type Margins, type ProgramLeaseEnd, Watchdog } from './watchdog.js';
+import { GraftError } from '../../../base/errors.ts';
+import type { FromGuard, ProgramEnd, RenewedRun, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.ts';
+import { ProcessTable } from './process-table.ts';
+import { ProcessTree } from './process-tree.ts';
+import { type Margins, type ProgramLeaseEnd, Watchdog } from './watchdog.ts';
 
 /** The guard process, as the supervisors of its programs see it. */
 export class GuardProcess {
@@ -37,7 +37,7 @@ export class GuardProcess {
    * @param lost called if the guard dies before it is released.
    */
   static async start(lost: () => void): Promise<GuardProcess> {
-    const program = fileURLToPath(new URL('./guard.js', import.meta.url));
+    const program = fileURLToPath(new URL('./guard.ts', import.meta.url));
     // The guard gets its own session, so that Ctrl-C in a terminal reaches only this process, which stops the program
     // gracefully.
     const stdio = ['ignore', 'inherit', 'inherit', 'ipc'] as const;

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
-import type { FromGuard, ProgramEnd, RenewedRun, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.js';
-import { ProcessTable } from './process-table.js';
-import { POLL_REUSE, ProcessTree } from './process-tree.js';
-import { Ticker, Watchdog } from './watchdog.js';
+import type { FromGuard, ProgramEnd, RenewedRun, RunEvent, RunNumber, RunSpec, ToGuard } from './guard-messages.ts';
+import { ProcessTable } from './process-table.ts';
+import { POLL_REUSE, ProcessTree } from './process-tree.ts';
+import { Ticker, Watchdog } from './watchdog.ts';
 
 const ALIVE_EVERY_MS = 1_000;
 const POLL_EVERY_MS = 10;

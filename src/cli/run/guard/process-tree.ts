@@ -1,4 +1,4 @@
-import type { ProcessEntry, ProcessTable } from './process-table.js';
+import type { ProcessEntry, ProcessTable } from './process-table.ts';
 
 /** A POSIX session. */
 export interface ProcessSession {

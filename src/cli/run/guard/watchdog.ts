@@ -3,7 +3,7 @@ import {
   machineClocks,
   type SteplessWallTime,
   steplessWallMs,
-} from '../../../runtime/machine-clocks.js';
+} from '../../../runtime/machine-clocks.ts';
 
 /** How often the deadlines are checked. The margins are many times as long. */
 const CHECK_EVERY_MS = 10;

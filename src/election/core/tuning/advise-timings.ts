@@ -1,6 +1,6 @@
-import { leaseDurationMs } from '../../../base/lease.js';
-import { DEFAULT_TIMINGS, MAX_TIMING_MS, type Timings } from '../../../base/timings.js';
-import { type Measured, type MeasuredWithLosses, NO_SPREAD, RECURRING } from './measured.js';
+import { leaseDurationMs } from '../../../base/lease.ts';
+import { DEFAULT_TIMINGS, MAX_TIMING_MS, type Timings } from '../../../base/timings.ts';
+import { type Measured, type MeasuredWithLosses, NO_SPREAD, RECURRING } from './measured.ts';
 
 /** How well the timings suit the measurements. */
 export type TimingsVerdict =

@@ -1,15 +1,15 @@
-import type { Instant } from '../../../base/instants.js';
-import { leaseDurationMs, SentRounds } from '../../../base/lease.js';
-import type { Incarnation } from '../../../base/messages.js';
-import type { GroupNumber, NodeId } from '../../../base/names.js';
-import type { Timings } from '../../../base/timings.js';
-import type { BeatSupport, ReceivedCover } from '../../../election/core/cover-port.js';
-import { grantDurationMs, heartbeatIntervalFor, leaseFromGrantMs } from '../../../election/core/grants.js';
-import { MAX_MEMBERS } from '../../../replica/core/membership/roster.js';
-import { CoverEpoch, type EpochOptions } from './epoch.js';
-import { BeatRecord, type CoverHolders, EpochRecord } from './epoch-record.js';
-import { type BeatState, GroupCovers } from './group-covers.js';
-import { type Beat, type BeatAnswer, type EpochName, isSameEpoch, MAX_NOTICES } from './messages.js';
+import type { Instant } from '../../../base/instants.ts';
+import { leaseDurationMs, SentRounds } from '../../../base/lease.ts';
+import type { Incarnation } from '../../../base/messages.ts';
+import type { GroupNumber, NodeId } from '../../../base/names.ts';
+import type { Timings } from '../../../base/timings.ts';
+import type { BeatSupport, ReceivedCover } from '../../../election/core/cover-port.ts';
+import { grantDurationMs, heartbeatIntervalFor, leaseFromGrantMs } from '../../../election/core/grants.ts';
+import { MAX_MEMBERS } from '../../../replica/core/membership/roster.ts';
+import { CoverEpoch, type EpochOptions } from './epoch.ts';
+import { BeatRecord, type CoverHolders, EpochRecord } from './epoch-record.ts';
+import { type BeatState, GroupCovers } from './group-covers.ts';
+import { type Beat, type BeatAnswer, type EpochName, isSameEpoch, MAX_NOTICES } from './messages.ts';
 
 export type BeatsInput =
   | { readonly kind: 'beat'; readonly from: NodeId; readonly beat: Beat }

@@ -1,8 +1,8 @@
-import type { Instant } from '../../../base/instants.js';
-import type { Incarnation, Term } from '../../../base/messages.js';
-import type { GroupNumber, NodeId } from '../../../base/names.js';
-import type { BeatSupport, ReceivedCover } from '../../../election/core/cover-port.js';
-import type { BeatAnswer, CoverRefusal, EpochName } from './messages.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { Incarnation, Term } from '../../../base/messages.ts';
+import type { GroupNumber, NodeId } from '../../../base/names.ts';
+import type { BeatSupport, ReceivedCover } from '../../../election/core/cover-port.ts';
+import type { BeatAnswer, CoverRefusal, EpochName } from './messages.ts';
 
 /** The groups of a host, as far as a record deals with them. */
 export interface CoverHolders {

@@ -1,7 +1,7 @@
-import type { Incarnation, Term } from '../../../base/messages.js';
-import type { GroupNumber } from '../../../base/names.js';
-import type { GivenCover } from '../../../election/core/cover-port.js';
-import { type Beat, type BeatAnswer, type CoverNotice, type EpochName, isSameEpoch } from './messages.js';
+import type { Incarnation, Term } from '../../../base/messages.ts';
+import type { GroupNumber } from '../../../base/names.ts';
+import type { GivenCover } from '../../../election/core/cover-port.ts';
+import { type Beat, type BeatAnswer, type CoverNotice, type EpochName, isSameEpoch } from './messages.ts';
 
 export interface EpochOptions {
   readonly name: EpochName;

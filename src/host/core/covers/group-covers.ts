@@ -1,8 +1,8 @@
-import type { Incarnation, Term } from '../../../base/messages.js';
-import type { GroupNumber, NodeId } from '../../../base/names.js';
-import type { BeatSupport, CoverPort, GivenCover, ReceivedCover } from '../../../election/core/cover-port.js';
-import { preferenceOrder } from '../preference-order.js';
-import type { CoverEpoch } from './epoch.js';
+import type { Incarnation, Term } from '../../../base/messages.ts';
+import type { GroupNumber, NodeId } from '../../../base/names.ts';
+import type { BeatSupport, CoverPort, GivenCover, ReceivedCover } from '../../../election/core/cover-port.ts';
+import { preferenceOrder } from '../preference-order.ts';
+import type { CoverEpoch } from './epoch.ts';
 
 /** The beats of a host, as far as its groups read them. */
 export interface BeatState {

@@ -1,6 +1,6 @@
-import type { HostVitals } from '../../../base/host-vitals.js';
-import type { Incarnation, Term } from '../../../base/messages.js';
-import type { GroupNumber } from '../../../base/names.js';
+import type { HostVitals } from '../../../base/host-vitals.ts';
+import type { Incarnation, Term } from '../../../base/messages.ts';
+import type { GroupNumber } from '../../../base/names.ts';
 
 /** Names an unbroken promise of one process to another. No name is used twice (docs/internals/groups.md, rule G6). */
 export interface EpochName {

@@ -1,16 +1,16 @@
-import { GraftError } from '../../../base/errors.js';
-import { isRecord, type JsonObject } from '../../../base/json.js';
-import { type Attempt, onAbort, pause } from '../../../runtime/timeouts.js';
-import type { ChannelSetup } from '../../../transport/nats/nats-channel.js';
-import type { BucketContext } from '../bucket-driver.js';
+import { GraftError } from '../../../base/errors.ts';
+import { isRecord, type JsonObject } from '../../../base/json.ts';
+import { type Attempt, onAbort, pause } from '../../../runtime/timeouts.ts';
+import type { ChannelSetup } from '../../../transport/nats/nats-channel.ts';
+import type { BucketContext } from '../bucket-driver.ts';
 import {
   apiPrefixFlag,
   describeNoJetstream,
   isWithoutJetstream,
   JETSTREAM_ERROR,
   type JetstreamResponse,
-} from './jetstream-api.js';
-import type { JetstreamBucket } from './jetstream-bucket.js';
+} from './jetstream-api.ts';
+import type { JetstreamBucket } from './jetstream-bucket.ts';
 import {
   adviseUpdate,
   allowsExpiry,
@@ -20,7 +20,7 @@ import {
   findMisfit,
   isInCluster,
   longestValue,
-} from './stream-settings.js';
+} from './stream-settings.ts';
 
 const RETRY_MS = 250;
 /** How often the settings of a working bucket are checked. */

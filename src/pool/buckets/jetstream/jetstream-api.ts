@@ -1,6 +1,6 @@
-import { causeText, GraftError } from '../../../base/errors.js';
-import { isRecord, type JsonObject } from '../../../base/json.js';
-import { describe } from '../../../base/names.js';
+import { causeText, GraftError } from '../../../base/errors.ts';
+import { isRecord, type JsonObject } from '../../../base/json.ts';
+import { describe } from '../../../base/names.ts';
 
 /** The JetStream error codes that are handled here. */
 export const JETSTREAM_ERROR = {

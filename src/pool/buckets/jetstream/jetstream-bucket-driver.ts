@@ -1,12 +1,12 @@
-import type { NatsSource } from '../../../transport/nats/connection-like.js';
-import type { ChannelTimeouts } from '../../../transport/nats/nats-channel.js';
-import { NatsLink } from '../../../transport/nats/nats-link.js';
-import type { BucketContext, ObservableBucketDriver, ObservedBucket, OpenBucket } from '../bucket-driver.js';
-import { BucketSetup } from './bucket-setup.js';
-import { DEFAULT_API_PREFIX } from './jetstream-api.js';
-import { JetstreamBucket } from './jetstream-bucket.js';
-import { JETSTREAM_WORDS } from './jetstream-words.js';
-import { readBucketServers } from './stream-settings.js';
+import type { NatsSource } from '../../../transport/nats/connection-like.ts';
+import type { ChannelTimeouts } from '../../../transport/nats/nats-channel.ts';
+import { NatsLink } from '../../../transport/nats/nats-link.ts';
+import type { BucketContext, ObservableBucketDriver, ObservedBucket, OpenBucket } from '../bucket-driver.ts';
+import { BucketSetup } from './bucket-setup.ts';
+import { DEFAULT_API_PREFIX } from './jetstream-api.ts';
+import { JetstreamBucket } from './jetstream-bucket.ts';
+import { JETSTREAM_WORDS } from './jetstream-words.ts';
+import { readBucketServers } from './stream-settings.ts';
 
 /** Opens JetStream buckets, all over one connection. It never closes a connection that the caller passed in. */
 export class JetstreamBucketDriver implements ObservableBucketDriver {

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import { GraftError } from '../../../base/errors.js';
-import { fieldsOf, isRecord } from '../../../base/json.js';
-import { TimeLimit } from '../../../runtime/timeouts.js';
-import { Reassembler, toFragments } from '../../../transport/fragments.js';
-import { type ChannelTimeouts, NatsChannel, type SubjectListener } from '../../../transport/nats/nats-channel.js';
-import type { NatsLink } from '../../../transport/nats/nats-link.js';
-import type { BucketContext, BucketReply, BucketWrite, ObservedBucket, OpenBucket } from '../bucket-driver.js';
+import { GraftError } from '../../../base/errors.ts';
+import { fieldsOf, isRecord } from '../../../base/json.ts';
+import { TimeLimit } from '../../../runtime/timeouts.ts';
+import { Reassembler, toFragments } from '../../../transport/fragments.ts';
+import { type ChannelTimeouts, NatsChannel, type SubjectListener } from '../../../transport/nats/nats-channel.ts';
+import type { NatsLink } from '../../../transport/nats/nats-link.ts';
+import type { BucketContext, BucketReply, BucketWrite, ObservedBucket, OpenBucket } from '../bucket-driver.ts';
 import {
   BucketSubjects,
   DEFAULT_API_PREFIX,
@@ -13,7 +13,7 @@ import {
   JETSTREAM_ERROR,
   type JetstreamResponse,
   parseJetstreamResponse,
-} from './jetstream-api.js';
+} from './jetstream-api.ts';
 
 const REQUEST_TIMEOUT_MS = 1_000;
 

@@ -1,12 +1,12 @@
-import { isRecord, type JsonObject } from '../../../base/json.js';
-import type { BucketServer, BucketServers } from '../bucket-driver.js';
+import { isRecord, type JsonObject } from '../../../base/json.ts';
+import type { BucketServer, BucketServers } from '../bucket-driver.ts';
 import {
   DEFAULT_API_PREFIX,
   describeNoJetstream,
   isWithoutJetstream,
   JETSTREAM_ERROR,
   type JetstreamResponse,
-} from './jetstream-api.js';
+} from './jetstream-api.ts';
 
 /** The settings of a stream, by their names in JetStream's API. */
 type StreamSettings = JsonObject;

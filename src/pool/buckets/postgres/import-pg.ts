@@ -1,5 +1,6 @@
 // The parts of `pg` that the driver uses, so that it compiles and loads without that package and its types.
-import { causeText, GraftError } from '../../../base/errors.js';
+import { GraftError } from '../../../base/errors.ts';
+import { importFailure } from '../../../base/optional-packages.ts';
 
 /** The result of one statement. The driver leaves every value as text. */
 export interface PgResult {
@@ -53,8 +54,7 @@ export async function importPg(): Promise<Pg> {
     // Written as a literal so that bundlers can follow it.
     pg = (await import('pg' as string)).default;
   } catch (cause) {
-    const text = `a pool on PostgreSQL needs the package pg: npm install pg (${causeText(cause)})`;
-    throw new GraftError('MISSING_PACKAGE', text, { cause });
+    throw importFailure('MISSING_PACKAGE', 'the PostgreSQL client', 'pg', cause);
   }
   if (typeof pg.escapeLiteral === 'function') return pg;
   throw new GraftError('MISSING_PACKAGE', 'the installed pg is older than 8.11: npm install pg@8');

@@ -1,13 +1,13 @@
-import { GraftError } from '../../../base/errors.js';
-import { bindContext } from '../../../runtime/async-context.js';
-import { systemClock } from '../../../runtime/clock.js';
-import { Attempt, within } from '../../../runtime/timeouts.js';
-import type { BucketContext, BucketServers, ObservableBucketDriver, ObservedBucket } from '../bucket-driver.js';
-import { importPg, type PgPool } from './import-pg.js';
-import { fromBase64, PostgresBucket, type PostgresBucketSettings } from './postgres-bucket.js';
-import { DEFAULT_SCHEMA } from './postgres-options.js';
-import { POSTGRES_WORDS } from './postgres-words.js';
-import { Tables } from './tables.js';
+import { GraftError } from '../../../base/errors.ts';
+import { bindContext } from '../../../runtime/async-context.ts';
+import { systemClock } from '../../../runtime/clock.ts';
+import { Attempt, within } from '../../../runtime/timeouts.ts';
+import type { BucketContext, BucketServers, ObservableBucketDriver, ObservedBucket } from '../bucket-driver.ts';
+import { importPg, type PgPool } from './import-pg.ts';
+import { fromBase64, PostgresBucket, type PostgresBucketSettings } from './postgres-bucket.ts';
+import { DEFAULT_SCHEMA } from './postgres-options.ts';
+import { POSTGRES_WORDS } from './postgres-words.ts';
+import { Tables } from './tables.ts';
 
 /** Members that exchange notices at all share their tables, so their buckets need no names to tell them apart. */
 export const POSTGRES_BUCKET = 'graft_keys';

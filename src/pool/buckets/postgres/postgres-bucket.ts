@@ -1,10 +1,10 @@
-import type { GraftError } from '../../../base/errors.js';
-import { systemClock } from '../../../runtime/clock.js';
-import { Cancellation, pause, within } from '../../../runtime/timeouts.js';
-import type { BucketContext, BucketWrite, NoticePriority, OpenBucket } from '../bucket-driver.js';
-import type { PgResult } from './import-pg.js';
-import { type ConnectionSettings, PostgresConnection } from './postgres-connection.js';
-import { COMMIT_DURABLY, KEEP_MESSAGES_MS, MAX_SWEPT, type OutgoingNotice, type Tables } from './tables.js';
+import type { GraftError } from '../../../base/errors.ts';
+import { systemClock } from '../../../runtime/clock.ts';
+import { Cancellation, pause, within } from '../../../runtime/timeouts.ts';
+import type { BucketContext, BucketWrite, NoticePriority, OpenBucket } from '../bucket-driver.ts';
+import type { PgResult } from './import-pg.ts';
+import { type ConnectionSettings, PostgresConnection } from './postgres-connection.ts';
+import { COMMIT_DURABLY, KEEP_MESSAGES_MS, MAX_SWEPT, type OutgoingNotice, type Tables } from './tables.ts';
 
 const CLOSE_TIMEOUT_MS = 1_000;
 const BACKOFF_STEP_MS = 50;

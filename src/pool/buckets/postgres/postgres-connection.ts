@@ -1,10 +1,10 @@
 import { Socket } from 'node:net';
-import { causeText, GraftError } from '../../../base/errors.js';
-import { type Cancellation, onAbort, TimeLimit } from '../../../runtime/timeouts.js';
-import { NameResolver } from '../../../transport/name-resolver.js';
-import type { Pg, PgClient, PgConfig, PgPool, PgResult } from './import-pg.js';
-import { checkSearchPath } from './postgres-options.js';
-import { NO_PRIVILEGE, type Setup, setUp } from './postgres-setup.js';
+import { causeText, GraftError } from '../../../base/errors.ts';
+import { type Cancellation, onAbort, TimeLimit } from '../../../runtime/timeouts.ts';
+import { NameResolver } from '../../../transport/name-resolver.ts';
+import type { Pg, PgClient, PgConfig, PgPool, PgResult } from './import-pg.ts';
+import { checkSearchPath } from './postgres-options.ts';
+import { NO_PRIVILEGE, type Setup, setUp } from './postgres-setup.ts';
 
 const FIRST_CONNECT_TIMEOUT_MS = 3_000;
 const MAX_CONNECT_TIMEOUT_MS = 30_000;

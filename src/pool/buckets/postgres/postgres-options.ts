@@ -1,7 +1,7 @@
-import { GraftError } from '../../../base/errors.js';
-import { describe } from '../../../base/names.js';
-import { checkValue } from '../../../base/options.js';
-import type { PgPool } from './import-pg.js';
+import { GraftError } from '../../../base/errors.ts';
+import { describe } from '../../../base/names.ts';
+import { checkValue } from '../../../base/options.ts';
+import type { PgPool } from './import-pg.ts';
 
 /** A URL, the configuration of a `pg.Client`, or a `pg.Pool`, of which only the configuration is used. */
 export type PostgresSource = string | URL | object;

@@ -1,7 +1,7 @@
-import { GraftError } from '../../../base/errors.js';
-import { describe } from '../../../base/names.js';
-import type { PgResult } from './import-pg.js';
-import { FORMAT, type Tables } from './tables.js';
+import { GraftError } from '../../../base/errors.ts';
+import { describe } from '../../../base/names.ts';
+import type { PgResult } from './import-pg.ts';
+import { FORMAT, type Tables } from './tables.ts';
 
 /** The first version with `xid8`. */
 const MIN_VERSION = 13;

@@ -1,4 +1,4 @@
-import type { BucketWords } from '../../core/bucket-words.js';
+import type { BucketWords } from '../../core/bucket-words.ts';
 
 export const POSTGRES_WORDS: BucketWords = {
   system: 'PostgreSQL',

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import type { BucketWrite } from '../bucket-driver.js';
-import type { Pg } from './import-pg.js';
+import type { BucketWrite } from '../bucket-driver.ts';
+import type { Pg } from './import-pg.ts';
 
 /** The version of the tables, which is stored as the comment of `graft_keys`; see docs/internals/formats.md. */
 export const FORMAT = 1;

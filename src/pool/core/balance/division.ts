@@ -1,8 +1,8 @@
 // An even division of shards among members, and the order in which they get the free ones.
-import type { NodeId } from '../../../base/names.js';
-import type { Session } from '../ids.js';
-import type { ShardKey, ShardOffer } from '../shards.js';
-import { orderOf, type ShardList } from './shard-list.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { Session } from '../ids.ts';
+import type { ShardKey, ShardOffer } from '../shards.ts';
+import { orderOf, type ShardList } from './shard-list.ts';
 
 export interface Sharer {
   readonly session: Session;

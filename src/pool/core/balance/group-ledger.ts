@@ -1,7 +1,7 @@
-import { type ElectionName, placeInOrder, type Session } from '../ids.js';
-import { type ShardKey, type ShardOffer, shardKeyOf } from '../shards.js';
-import { AssignmentRound, type Division, levelOf, roomOf, type Sharer, type Stake } from './division.js';
-import { orderOf, type ShardList } from './shard-list.js';
+import { type ElectionName, placeInOrder, type Session } from '../ids.ts';
+import { type ShardKey, type ShardOffer, shardKeyOf } from '../shards.ts';
+import { AssignmentRound, type Division, levelOf, roomOf, type Sharer, type Stake } from './division.ts';
+import { orderOf, type ShardList } from './shard-list.ts';
 
 /** The longest wait for one more member before the first shards of a group are assigned, and how often it repeats. */
 const MAX_GATHER_MS = 1_000;

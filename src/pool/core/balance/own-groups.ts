@@ -1,6 +1,6 @@
-import { BackOff, type BackOffOptions } from '../../../base/backoff.js';
-import type { FitnessState } from '../fitness.js';
-import type { ElectionName } from '../ids.js';
+import { BackOff, type BackOffOptions } from '../../../base/backoff.ts';
+import type { FitnessState } from '../fitness.ts';
+import type { ElectionName } from '../ids.ts';
 import {
   DEFAULT_MAX_MOVES,
   MAX_REFUSED,
@@ -8,9 +8,9 @@ import {
   type ShardKey,
   type ShardOffer,
   splitShard,
-} from '../shards.js';
-import type { Surplus } from './group-ledger.js';
-import { ShardList } from './shard-list.js';
+} from '../shards.ts';
+import type { Surplus } from './group-ledger.ts';
+import { ShardList } from './shard-list.ts';
 
 const DEFAULT_BACKOFF: BackOffOptions = Object.freeze({ firstMs: 1_000, maxMs: 60_000, resetAfterMs: 60_000 });
 

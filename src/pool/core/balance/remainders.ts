@@ -1,4 +1,4 @@
-import type { Session } from '../ids.js';
+import type { Session } from '../ids.ts';
 
 /** The cost of a member's next shard rises by this much with each one that it has. All costs are exact integers. */
 const LOAD_COST = 2 ** 30;

@@ -1,5 +1,5 @@
-import { placeInOrder } from '../ids.js';
-import { type ShardKey, shardKeyOf } from '../shards.js';
+import { placeInOrder } from '../ids.ts';
+import { type ShardKey, shardKeyOf } from '../shards.ts';
 
 /** The shards of a group according to one member: those below a count, or those with the given names. */
 export class ShardList {

@@ -1,7 +1,7 @@
-import type { ElectionName, Session } from '../ids.js';
-import { shardRank } from './division.js';
-import type { Band, GroupLedger, HandOverPlan, RemainderOwners } from './group-ledger.js';
-import { candidateCost, placeRemainders, type Remainder, type RemainderSolution } from './remainders.js';
+import type { ElectionName, Session } from '../ids.ts';
+import { shardRank } from './division.ts';
+import type { Band, GroupLedger, HandOverPlan, RemainderOwners } from './group-ledger.ts';
+import { candidateCost, placeRemainders, type Remainder, type RemainderSolution } from './remainders.ts';
 
 /** Above this sum of the groups' member counts, each group is balanced alone: planning would delay heartbeats. */
 const MAX_MEMBERSHIPS = 2_000;

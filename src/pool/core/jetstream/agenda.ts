@@ -1,4 +1,4 @@
-import type { Session } from '../ids.js';
+import type { Session } from '../ids.ts';
 
 export interface AgendaItem {
   /** The result of {@link Agenda.add}. */

@@ -1,9 +1,9 @@
-import type { Term } from '../../../base/messages.js';
-import type { OwnShard } from '../balance/own-groups.js';
-import type { ElectionName, Session } from '../ids.js';
-import type { Agenda, AgendaItem } from './agenda.js';
-import type { PendingRequest } from './bucket-member-io.js';
-import type { ElectionRecord, Revision } from './records.js';
+import type { Term } from '../../../base/messages.ts';
+import type { OwnShard } from '../balance/own-groups.ts';
+import type { ElectionName, Session } from '../ids.ts';
+import type { Agenda, AgendaItem } from './agenda.ts';
+import type { PendingRequest } from './bucket-member-io.ts';
+import type { ElectionRecord, Revision } from './records.ts';
 
 /** How long a deposed stream leader may serve stale reads. An isolated nats-server steps down after ten seconds. */
 export const MAX_STALE_READ_MS = 15_000;

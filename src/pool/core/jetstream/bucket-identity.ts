@@ -1,12 +1,12 @@
-import { dateOf, type Instant } from '../../../base/instants.js';
-import { leaseDurationMs, leaseLeftMs } from '../../../base/lease.js';
-import type { Rng } from '../../../base/random.js';
-import type { BucketWords } from '../bucket-words.js';
-import type { Session } from '../ids.js';
-import type { BucketDeps } from './bucket-member-io.js';
-import { NOTICES_MISSED } from './other-sessions.js';
-import { drawId, longestRoundTripMs, renewEveryMs, retryAfterMs } from './own-session.js';
-import type { BucketNotice, ElectionRecord, KnownBucket, ReadValue } from './records.js';
+import { dateOf, type Instant } from '../../../base/instants.ts';
+import { leaseDurationMs, leaseLeftMs } from '../../../base/lease.ts';
+import type { Rng } from '../../../base/random.ts';
+import type { BucketWords } from '../bucket-words.ts';
+import type { Session } from '../ids.ts';
+import type { BucketDeps } from './bucket-member-io.ts';
+import { NOTICES_MISSED } from './other-sessions.ts';
+import { drawId, longestRoundTripMs, renewEveryMs, retryAfterMs } from './own-session.ts';
+import type { BucketNotice, ElectionRecord, KnownBucket, ReadValue } from './records.ts';
 
 export interface BucketIdentityDeps extends BucketDeps {
   readonly rng: Rng;

@@ -1,9 +1,9 @@
-import type { Instant } from '../../../base/instants.js';
-import type { NodeId } from '../../../base/names.js';
-import type { BucketWords } from '../bucket-words.js';
-import type { Fitness } from '../fitness.js';
-import type { LeadershipEffect, MemberCall, MemberOutbox, MemberOutcome } from '../member-io.js';
-import type { BucketAction, BucketAnswer, Notice, ObservedWrite, Revision } from './records.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { BucketWords } from '../bucket-words.ts';
+import type { Fitness } from '../fitness.ts';
+import type { LeadershipEffect, MemberCall, MemberOutbox, MemberOutcome } from '../member-io.ts';
+import type { BucketAction, BucketAnswer, Notice, ObservedWrite, Revision } from './records.ts';
 
 export interface BucketMemberSettings {
   /** For operators, and for the takeover order (rule J7, order). Need not be unique. */

@@ -1,18 +1,18 @@
-import type { Instant } from '../../../base/instants.js';
-import type { Rng } from '../../../base/random.js';
-import { Fitness } from '../fitness.js';
-import type { ElectionName, Session } from '../ids.js';
-import { MemberOutbox } from '../member-io.js';
-import type { MemberStatus } from '../status.js';
-import { TURN_MS } from './bucket-election.js';
-import { BucketElections, type BucketElectionsDeps } from './bucket-elections.js';
-import { BucketIdentity, type BucketIdentityDeps, describeBucket, OtherBuckets } from './bucket-identity.js';
-import type { BucketDeps, BucketMemberInput, BucketMemberOutcome, BucketMemberSettings } from './bucket-member-io.js';
-import { type BucketOutbox, BucketRequests, NextDeadline } from './bucket-member-io.js';
-import { SETTLED_AFTER } from './bucket-shares.js';
-import { OtherSessions } from './other-sessions.js';
-import { OwnSession } from './own-session.js';
-import type { BucketNotice, KnownBucket, Notice } from './records.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { Rng } from '../../../base/random.ts';
+import { Fitness } from '../fitness.ts';
+import type { ElectionName, Session } from '../ids.ts';
+import { MemberOutbox } from '../member-io.ts';
+import type { MemberStatus } from '../status.ts';
+import { TURN_MS } from './bucket-election.ts';
+import { BucketElections, type BucketElectionsDeps } from './bucket-elections.ts';
+import { BucketIdentity, type BucketIdentityDeps, describeBucket, OtherBuckets } from './bucket-identity.ts';
+import type { BucketDeps, BucketMemberInput, BucketMemberOutcome, BucketMemberSettings } from './bucket-member-io.ts';
+import { type BucketOutbox, BucketRequests, NextDeadline } from './bucket-member-io.ts';
+import { SETTLED_AFTER } from './bucket-shares.ts';
+import { OtherSessions } from './other-sessions.ts';
+import { OwnSession } from './own-session.ts';
+import type { BucketNotice, KnownBucket, Notice } from './records.ts';
 
 /** The request timeout is a third of `promiseMs`, up to this. */
 const MAX_REQUEST_TIMEOUT_MS = 1_000;

@@ -1,16 +1,16 @@
-import type { AssignmentRound } from '../balance/division.js';
-import { GroupLedger } from '../balance/group-ledger.js';
-import type { OwnGroup, OwnGroups, OwnShard } from '../balance/own-groups.js';
-import { listIdOf, ShardList } from '../balance/shard-list.js';
-import type { ElectionName, Session } from '../ids.js';
-import { electionOf, type ShardOffer } from '../shards.js';
-import { type BucketElection, TURN_MS, type Turn } from './bucket-election.js';
-import type { OtherBuckets } from './bucket-identity.js';
-import type { BucketDeps } from './bucket-member-io.js';
-import { BucketTotals } from './bucket-totals.js';
-import type { OtherSession, OtherSessions } from './other-sessions.js';
-import type { OwnSession } from './own-session.js';
-import type { ShardCount } from './records.js';
+import type { AssignmentRound } from '../balance/division.ts';
+import { GroupLedger } from '../balance/group-ledger.ts';
+import type { OwnGroup, OwnGroups, OwnShard } from '../balance/own-groups.ts';
+import { listIdOf, ShardList } from '../balance/shard-list.ts';
+import type { ElectionName, Session } from '../ids.ts';
+import { electionOf, type ShardOffer } from '../shards.ts';
+import { type BucketElection, TURN_MS, type Turn } from './bucket-election.ts';
+import type { OtherBuckets } from './bucket-identity.ts';
+import type { BucketDeps } from './bucket-member-io.ts';
+import { BucketTotals } from './bucket-totals.ts';
+import type { OtherSession, OtherSessions } from './other-sessions.ts';
+import type { OwnSession } from './own-session.ts';
+import type { ShardCount } from './records.ts';
 
 /** For how many `promiseMs` a member must have been present before others hand shards over for it. */
 export const SETTLED_AFTER = 2;

@@ -1,10 +1,10 @@
-import type { GroupLedger, HandOverPlan, RemainderOwners } from '../balance/group-ledger.js';
-import { NO_OUTSIDE_GROUPS, type OutsideGroups, type PoolShares, TotalBalance } from '../balance/total-balance.js';
-import type { ElectionName, Session } from '../ids.js';
-import type { BucketElection } from './bucket-election.js';
-import type { BucketMemberSettings } from './bucket-member-io.js';
-import type { OtherSession } from './other-sessions.js';
-import type { ShardCount } from './records.js';
+import type { GroupLedger, HandOverPlan, RemainderOwners } from '../balance/group-ledger.ts';
+import { NO_OUTSIDE_GROUPS, type OutsideGroups, type PoolShares, TotalBalance } from '../balance/total-balance.ts';
+import type { ElectionName, Session } from '../ids.ts';
+import type { BucketElection } from './bucket-election.ts';
+import type { BucketMemberSettings } from './bucket-member-io.ts';
+import type { OtherSession } from './other-sessions.ts';
+import type { ShardCount } from './records.ts';
 
 /** For how many `promiseMs` the loads in other groups must be unchanged. After a crash they rise one member at a time. */
 const STEADY_AFTER = 1 / 3;

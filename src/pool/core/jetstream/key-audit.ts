@@ -1,7 +1,7 @@
-import type { ElectionName } from '../ids.js';
-import type { BucketElection } from './bucket-election.js';
-import type { BucketDeps } from './bucket-member-io.js';
-import { renewEveryMs } from './own-session.js';
+import type { ElectionName } from '../ids.ts';
+import type { BucketElection } from './bucket-election.ts';
+import type { BucketDeps } from './bucket-member-io.ts';
+import { renewEveryMs } from './own-session.ts';
 
 /** All election keys, or only those that this member leads or has claimed. */
 export type RereadScope = 'all' | 'own';

@@ -1,10 +1,10 @@
-import type { Instant } from '../../../base/instants.js';
-import type { NodeId } from '../../../base/names.js';
-import type { ElectionName, Session } from '../ids.js';
-import { placeInOrder } from '../ids.js';
-import { MAX_STALE_READ_MS } from './bucket-election.js';
-import type { BucketDeps, BucketMemberSettings, PendingRequest } from './bucket-member-io.js';
-import type { Notice, ReadValue, Revision, SessionRecord, ShardCount } from './records.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { ElectionName, Session } from '../ids.ts';
+import { placeInOrder } from '../ids.ts';
+import { MAX_STALE_READ_MS } from './bucket-election.ts';
+import type { BucketDeps, BucketMemberSettings, PendingRequest } from './bucket-member-io.ts';
+import type { Notice, ReadValue, Revision, SessionRecord, ShardCount } from './records.ts';
 
 /** The maximum number of sessions tracked for their presence. Holders of elections are tracked regardless. */
 const MAX_PRESENT = 10_000;

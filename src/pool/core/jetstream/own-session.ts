@@ -1,9 +1,9 @@
-import type { Instant } from '../../../base/instants.js';
-import { type LeaseEnd, leaseDurationMs, leaseLeftMs } from '../../../base/lease.js';
-import type { Rng } from '../../../base/random.js';
-import { MAX_RANDOM_ID, type Session } from '../ids.js';
-import type { BucketDeps, BucketMemberSettings, PendingRequest } from './bucket-member-io.js';
-import type { BucketAnswer, ReadValue, Revision } from './records.js';
+import type { Instant } from '../../../base/instants.ts';
+import { type LeaseEnd, leaseDurationMs, leaseLeftMs } from '../../../base/lease.ts';
+import type { Rng } from '../../../base/random.ts';
+import { MAX_RANDOM_ID, type Session } from '../ids.ts';
+import type { BucketDeps, BucketMemberSettings, PendingRequest } from './bucket-member-io.ts';
+import type { BucketAnswer, ReadValue, Revision } from './records.ts';
 
 const OVER: LeaseEnd = Object.freeze({ endMs: Number.NEGATIVE_INFINITY, endWallMs: Number.NEGATIVE_INFINITY });
 

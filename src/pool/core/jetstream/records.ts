@@ -1,7 +1,7 @@
-import type { Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { ElectionName, Session } from '../ids.js';
-import type { ShardOffer } from '../shards.js';
+import type { Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { ElectionName, Session } from '../ids.ts';
+import type { ShardOffer } from '../shards.ts';
 
 /**
  * The number of a write, which increases with each write to its key. A write names the revision that it expects its key

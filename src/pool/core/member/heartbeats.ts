@@ -1,5 +1,5 @@
-import type { ElectionName } from '../ids.js';
-import type { VoterLinks } from './voter-links.js';
+import type { ElectionName } from '../ids.ts';
+import type { VoterLinks } from './voter-links.ts';
 
 /** How many heartbeats one change may send at the fast retry interval. Together they span about `promiseMs`. */
 const URGENT_FRAMES = 16;

@@ -1,10 +1,10 @@
-import type { Instant } from '../../../base/instants.js';
-import { type LeaseEnd, leaseLeftMs } from '../../../base/lease.js';
-import type { Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { ElectionName, FrameNumber } from '../ids.js';
-import type { Claim, ClaimKind, InvitedElection, Stance } from '../messages.js';
-import type { MemberElectionStatus } from '../status.js';
+import type { Instant } from '../../../base/instants.ts';
+import { type LeaseEnd, leaseLeftMs } from '../../../base/lease.ts';
+import type { Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { ElectionName, FrameNumber } from '../ids.ts';
+import type { Claim, ClaimKind, InvitedElection, Stance } from '../messages.ts';
+import type { MemberElectionStatus } from '../status.ts';
 
 export const NEVER: LeaseEnd = Object.freeze({
   endMs: Number.NEGATIVE_INFINITY,

@@ -1,10 +1,10 @@
-import type { Instant } from '../../../base/instants.js';
-import { type LeaseEnd, leaseLeftMs } from '../../../base/lease.js';
-import type { Term } from '../../../base/messages.js';
-import type { ElectionName } from '../ids.js';
-import { MAX_CLAIMS } from '../messages.js';
-import { ExpiryGroups, NEVER, Participation } from './participation.js';
-import { quorumEnd, type VoterLink, type VoterLinks } from './voter-links.js';
+import type { Instant } from '../../../base/instants.ts';
+import { type LeaseEnd, leaseLeftMs } from '../../../base/lease.ts';
+import type { Term } from '../../../base/messages.ts';
+import type { ElectionName } from '../ids.ts';
+import { MAX_CLAIMS } from '../messages.ts';
+import { ExpiryGroups, NEVER, Participation } from './participation.ts';
+import { quorumEnd, type VoterLink, type VoterLinks } from './voter-links.ts';
 
 /** How many left elections' terms a member remembers. The oldest is evicted first. */
 const MAX_LEFT_TERMS = 20_000;

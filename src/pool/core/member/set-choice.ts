@@ -1,7 +1,7 @@
-import { dateOf, type Instant } from '../../../base/instants.js';
-import type { MemberOutbox } from '../member-io.js';
-import type { Answer } from '../messages.js';
-import { describeSet, type ObservedSet, ObservedSets } from '../reconfiguration/voter-sets.js';
+import { dateOf, type Instant } from '../../../base/instants.ts';
+import type { MemberOutbox } from '../member-io.ts';
+import type { Answer } from '../messages.ts';
+import { describeSet, type ObservedSet, ObservedSets } from '../reconfiguration/voter-sets.ts';
 
 /** After a contest, one set must be alone for this many `promiseMs`. The other may only be reconnecting. */
 const PROMISES_AFTER_CONTEST = 4;

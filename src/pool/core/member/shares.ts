@@ -1,10 +1,10 @@
-import type { Surplus } from '../balance/group-ledger.js';
-import type { OwnGroups } from '../balance/own-groups.js';
-import type { FitnessState } from '../fitness.js';
-import type { ElectionName } from '../ids.js';
-import type { Answer, Frame, GroupShare } from '../messages.js';
-import { shardKeyOf } from '../shards.js';
-import type { VoterLink } from './voter-links.js';
+import type { Surplus } from '../balance/group-ledger.ts';
+import type { OwnGroups } from '../balance/own-groups.ts';
+import type { FitnessState } from '../fitness.ts';
+import type { ElectionName } from '../ids.ts';
+import type { Answer, Frame, GroupShare } from '../messages.ts';
+import { shardKeyOf } from '../shards.ts';
+import type { VoterLink } from './voter-links.ts';
 
 /** What a member and the voters tell each other about its shard groups (rule P12, fair share). */
 export class Shares {

@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../base/names.js';
-import type { ElectionName } from '../ids.js';
-import { MAX_CLAIMS, type VoterEpoch } from '../messages.js';
-import type { Participation } from './participation.js';
-import type { VoterLinks } from './voter-links.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { ElectionName } from '../ids.ts';
+import { MAX_CLAIMS, type VoterEpoch } from '../messages.ts';
+import type { Participation } from './participation.ts';
+import type { VoterLinks } from './voter-links.ts';
 
 /** Above this many left elections, silent voters are suspended. It leaves most of a heartbeat to other claims. */
 const MAX_LEFT = MAX_CLAIMS / 4;

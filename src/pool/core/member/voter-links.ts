@@ -1,11 +1,11 @@
-import type { Instant } from '../../../base/instants.js';
-import { leaseDurationMs, SentRounds } from '../../../base/lease.js';
-import type { NodeId } from '../../../base/names.js';
-import { quorumSize } from '../../../base/quorum.js';
-import type { Epoch, FrameNumber, JournalId } from '../ids.js';
-import type { Answer, VoterEpoch, VoterList } from '../messages.js';
-import { DEFAULT_VOTER_OPTIONS, intervalsOf, type PoolIntervals } from '../options.js';
-import { journalOf } from '../reconfiguration/voter-sets.js';
+import type { Instant } from '../../../base/instants.ts';
+import { leaseDurationMs, SentRounds } from '../../../base/lease.ts';
+import type { NodeId } from '../../../base/names.ts';
+import { quorumSize } from '../../../base/quorum.ts';
+import type { Epoch, FrameNumber, JournalId } from '../ids.ts';
+import type { Answer, VoterEpoch, VoterList } from '../messages.ts';
+import { DEFAULT_VOTER_OPTIONS, intervalsOf, type PoolIntervals } from '../options.ts';
+import { journalOf } from '../reconfiguration/voter-sets.ts';
 
 /** How many send times are remembered: more than a member sends during a lease. */
 const FRAMES_KEPT = 64;

@@ -1,11 +1,11 @@
-import { ClusterSearch } from '../../../base/cluster-search.js';
-import type { NodeId } from '../../../base/names.js';
-import type { Introduction, ListReply, VoterList } from '../messages.js';
-import { intervalsOf, type VoterSettings } from '../options.js';
-import type { VoterDurableState } from '../voter/journal.js';
-import type { VoterOutbox } from '../voter/voter-io.js';
-import { type ChangedList, ListChange, type ListChangeOptions } from './list-change.js';
-import { introductionOf, isSameList, journalOf, sortSeats } from './voter-sets.js';
+import { ClusterSearch } from '../../../base/cluster-search.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { Introduction, ListReply, VoterList } from '../messages.ts';
+import { intervalsOf, type VoterSettings } from '../options.ts';
+import type { VoterDurableState } from '../voter/journal.ts';
+import type { VoterOutbox } from '../voter/voter-io.ts';
+import { type ChangedList, ListChange, type ListChangeOptions } from './list-change.ts';
+import { introductionOf, isSameList, journalOf, sortSeats } from './voter-sets.ts';
 
 /**
  * Bootstraps a voter set (rule P9, first start). The voters exchange introductions, store a list of all their journals,

@@ -1,8 +1,8 @@
-import type { ListRequest, VoterList } from '../messages.js';
-import { intervalsOf, type VoterSettings } from '../options.js';
-import type { VoterDurableState } from '../voter/journal.js';
-import type { VoterOutbox } from '../voter/voter-io.js';
-import { introductionOf, journalOf } from './voter-sets.js';
+import type { ListRequest, VoterList } from '../messages.ts';
+import { intervalsOf, type VoterSettings } from '../options.ts';
+import type { VoterDurableState } from '../voter/journal.ts';
+import type { VoterOutbox } from '../voter/voter-io.ts';
+import { introductionOf, journalOf } from './voter-sets.ts';
 
 /**
  * A voter's Paxos acceptor role (rule P9, change of the list): it promises rounds, accepts the next list, and adopts

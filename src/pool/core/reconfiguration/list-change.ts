@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../base/names.js';
-import { quorumSize } from '../../../base/quorum.js';
-import type { JournalId } from '../ids.js';
-import type { ListReply, ListRequest, VoterList } from '../messages.js';
-import { intervalsOf } from '../options.js';
-import { isSameSet, journalOf, setIdOf, sortSeats } from './voter-sets.js';
+import type { NodeId } from '../../../base/names.ts';
+import { quorumSize } from '../../../base/quorum.ts';
+import type { JournalId } from '../ids.ts';
+import type { ListReply, ListRequest, VoterList } from '../messages.ts';
+import { intervalsOf } from '../options.ts';
+import { isSameSet, journalOf, setIdOf, sortSeats } from './voter-sets.ts';
 
 /** A change of the voter list. Only one voter changes at a time (rule P9, change of the list). */
 export type ListEdit =

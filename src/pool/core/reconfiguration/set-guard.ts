@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../base/names.js';
-import type { VoterList } from '../messages.js';
-import { intervalsOf, type VoterSettings } from '../options.js';
-import type { VoterDurableState } from '../voter/journal.js';
-import type { VoterOutbox } from '../voter/voter-io.js';
-import { describeSet, isSameSet, type ObservedSet, ObservedSets } from './voter-sets.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { VoterList } from '../messages.ts';
+import { intervalsOf, type VoterSettings } from '../options.ts';
+import type { VoterDurableState } from '../voter/journal.ts';
+import type { VoterOutbox } from '../voter/voter-io.ts';
+import { describeSet, isSameSet, type ObservedSet, ObservedSets } from './voter-sets.ts';
 
 /** The evidence that a set is the one that a new directory was meant for. The strongest wins. */
 const FIT = Object.freeze({ none: 0, sharesName: 1, listsJournal: 2 });

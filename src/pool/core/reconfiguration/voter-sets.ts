@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../base/names.js';
-import { quorumSize } from '../../../base/quorum.js';
-import type { JournalId, VoterSetId } from '../ids.js';
-import type { Introduction, Seat, VoterList } from '../messages.js';
-import type { VoterDurableState } from '../voter/journal.js';
+import type { NodeId } from '../../../base/names.ts';
+import { quorumSize } from '../../../base/quorum.ts';
+import type { JournalId, VoterSetId } from '../ids.ts';
+import type { Introduction, Seat, VoterList } from '../messages.ts';
+import type { VoterDurableState } from '../voter/journal.ts';
 
 /** How many sets a process tracks (rule P11, limits). The least recently seen is evicted. */
 const MAX_SETS = 8;

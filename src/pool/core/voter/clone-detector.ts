@@ -1,5 +1,5 @@
-import type { Introduction, VoterPresence } from '../messages.js';
-import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.js';
+import type { Introduction, VoterPresence } from '../messages.ts';
+import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.ts';
 
 /** The interval between reports of a clone that keeps running. */
 const REPORT_INTERVAL_MS = 60_000;

@@ -1,16 +1,16 @@
-import { MAX_NAME_LENGTH } from '../../../base/names.js';
-import type { AssignmentRound, Sharer } from '../balance/division.js';
-import { GroupLedger, type LedgerTimings, type ListChanges } from '../balance/group-ledger.js';
-import { listIdOf, orderOf, ShardList } from '../balance/shard-list.js';
-import { NO_OUTSIDE_GROUPS, type PoolShares, TotalBalance } from '../balance/total-balance.js';
-import type { ElectionName, Session } from '../ids.js';
-import { placeInOrder } from '../ids.js';
-import type { GroupShare } from '../messages.js';
-import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.js';
-import { electionOf, type ShardOffer } from '../shards.js';
-import type { ShardSpread } from '../status.js';
-import { FreeElections, type KnownElection } from './free-elections.js';
-import type { KnownSession, Sessions } from './sessions.js';
+import { MAX_NAME_LENGTH } from '../../../base/names.ts';
+import type { AssignmentRound, Sharer } from '../balance/division.ts';
+import { GroupLedger, type LedgerTimings, type ListChanges } from '../balance/group-ledger.ts';
+import { listIdOf, orderOf, ShardList } from '../balance/shard-list.ts';
+import { NO_OUTSIDE_GROUPS, type PoolShares, TotalBalance } from '../balance/total-balance.ts';
+import type { ElectionName, Session } from '../ids.ts';
+import { placeInOrder } from '../ids.ts';
+import type { GroupShare } from '../messages.ts';
+import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.ts';
+import { electionOf, type ShardOffer } from '../shards.ts';
+import type { ShardSpread } from '../status.ts';
+import { FreeElections, type KnownElection } from './free-elections.ts';
+import type { KnownSession, Sessions } from './sessions.ts';
 
 /** Per response, which must fit into one message. The rest are named once these have moved. */
 const MAX_MOVABLE = 500;

@@ -1,9 +1,9 @@
-import type { Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { GroupLedger } from '../balance/group-ledger.js';
-import type { ElectionName, Session } from '../ids.js';
-import type { PoolIntervals } from '../options.js';
-import type { ShardKey } from '../shards.js';
+import type { Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { GroupLedger } from '../balance/group-ledger.ts';
+import type { ElectionName, Session } from '../ids.ts';
+import type { PoolIntervals } from '../options.ts';
+import type { ShardKey } from '../shards.ts';
 
 /** Above this many open invitations, inviting after every heartbeat would only cause more heartbeats (rule P11). */
 const MANY_INVITED = 100;

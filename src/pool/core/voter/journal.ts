@@ -1,6 +1,6 @@
-import type { Term } from '../../../base/messages.js';
-import type { ElectionName, JournalId, PoolName, Session } from '../ids.js';
-import type { AcceptedList, ListRound, VoterList } from '../messages.js';
+import type { Term } from '../../../base/messages.ts';
+import type { ElectionName, JournalId, PoolName, Session } from '../ids.ts';
+import type { AcceptedList, ListRound, VoterList } from '../messages.ts';
 
 /**
  * One record in a voter's journal. Records are atomic, and are applied in the order they were written. The runtime

@@ -1,20 +1,20 @@
-import type { Term } from '../../../base/messages.js';
-import type { ElectionName, Epoch, PoolName, Session, WriteNumber } from '../ids.js';
-import type { Answer, Claim, Frame, GroupShare, InvitedElection, Stance, StanceKind } from '../messages.js';
-import { intervalsOf, type VoterSettings } from '../options.js';
+import type { Term } from '../../../base/messages.ts';
+import type { ElectionName, Epoch, PoolName, Session, WriteNumber } from '../ids.ts';
+import type { Answer, Claim, Frame, GroupShare, InvitedElection, Stance, StanceKind } from '../messages.ts';
+import { intervalsOf, type VoterSettings } from '../options.ts';
 import {
   type LeadingMember,
   type LedElection,
   limitProfile,
   type MemberProfile,
   type ReportedMember,
-} from '../profile.js';
-import type { PoolStatus } from '../status.js';
-import { Elections, type UnmetGroups } from './elections.js';
-import type { KnownElection } from './free-elections.js';
-import type { VoterDurableState } from './journal.js';
-import { type KnownSession, Sessions } from './sessions.js';
-import type { VoterOutbox } from './voter-io.js';
+} from '../profile.ts';
+import type { PoolStatus } from '../status.ts';
+import { Elections, type UnmetGroups } from './elections.ts';
+import type { KnownElection } from './free-elections.ts';
+import type { VoterDurableState } from './journal.ts';
+import { type KnownSession, Sessions } from './sessions.ts';
+import type { VoterOutbox } from './voter-io.ts';
 
 /** The fields that are the same in all responses to one heartbeat. */
 type AnswerHeader = Pick<Answer, 'epoch' | 'shares' | 'neededNames'>;

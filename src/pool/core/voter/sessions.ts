@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../base/names.js';
-import type { ElectionName, Epoch, FrameNumber, Session } from '../ids.js';
-import type { Frame } from '../messages.js';
-import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.js';
-import type { MemberProfile } from '../profile.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { ElectionName, Epoch, FrameNumber, Session } from '../ids.ts';
+import type { Frame } from '../messages.ts';
+import { intervalsOf, type PoolIntervals, type VoterSettings } from '../options.ts';
+import type { MemberProfile } from '../profile.ts';
 
 /** A voter's in-memory state of a session (rule P2, memory). A forgotten session returns with a new epoch. */
 export interface KnownSession {

@@ -1,8 +1,8 @@
-import type { GraftErrorCode } from '../../../base/errors.js';
-import type { PoolName, Session, WriteNumber } from '../ids.js';
-import type { Answer, Frame, Introduction, Invitation, ListMessage } from '../messages.js';
-import type { VoterSettings } from '../options.js';
-import type { JournalRecord, VoterDurableState } from './journal.js';
+import type { GraftErrorCode } from '../../../base/errors.ts';
+import type { PoolName, Session, WriteNumber } from '../ids.ts';
+import type { Answer, Frame, Introduction, Invitation, ListMessage } from '../messages.ts';
+import type { VoterSettings } from '../options.ts';
+import type { JournalRecord, VoterDurableState } from './journal.ts';
 
 export interface VoterRulesOptions {
   readonly settings: VoterSettings;

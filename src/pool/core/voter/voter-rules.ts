@@ -1,16 +1,16 @@
-import type { NodeId } from '../../../base/names.js';
-import type { PoolName } from '../ids.js';
-import type { Introduction, ListMessage } from '../messages.js';
-import type { VoterSettings } from '../options.js';
-import { FirstStart, Newcomer, type NewcomerOptions } from '../reconfiguration/first-start.js';
-import { ListAcceptor } from '../reconfiguration/list-acceptor.js';
-import { SetGuard } from '../reconfiguration/set-guard.js';
-import { introductionOf } from '../reconfiguration/voter-sets.js';
-import type { VoterMembershipKind, VoterStatus } from '../status.js';
-import type { VoterDurableState } from './journal.js';
-import { PoolVoting, type VoterContext } from './pool-voting.js';
-import type { VoterInput, VoterOutcome, VoterRulesOptions } from './voter-io.js';
-import { VoterOutbox } from './voter-io.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { PoolName } from '../ids.ts';
+import type { Introduction, ListMessage } from '../messages.ts';
+import type { VoterSettings } from '../options.ts';
+import { FirstStart, Newcomer, type NewcomerOptions } from '../reconfiguration/first-start.ts';
+import { ListAcceptor } from '../reconfiguration/list-acceptor.ts';
+import { SetGuard } from '../reconfiguration/set-guard.ts';
+import { introductionOf } from '../reconfiguration/voter-sets.ts';
+import type { VoterMembershipKind, VoterStatus } from '../status.ts';
+import type { VoterDurableState } from './journal.ts';
+import { PoolVoting, type VoterContext } from './pool-voting.ts';
+import type { VoterInput, VoterOutcome, VoterRulesOptions } from './voter-io.ts';
+import { VoterOutbox } from './voter-io.ts';
 
 /** Per voter (rule P11, limits). A pool is never forgotten, since its floor must outlive its elections (rule P2). */
 const MAX_POOLS = 10_000;

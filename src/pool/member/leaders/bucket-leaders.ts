@@ -1,12 +1,12 @@
-import { GraftError } from '../../../base/errors.js';
-import type { Clock, Timers } from '../../../runtime/clock.js';
-import type { BucketReply } from '../../buckets/bucket-driver.js';
-import type { BucketWords } from '../../core/bucket-words.js';
-import type { ElectionName, Session } from '../../core/ids.js';
-import type { ObservedWrite, SessionRecord } from '../../core/jetstream/records.js';
-import { decodeMetadata } from '../../core/profile.js';
-import { decodeElectionRecord, decodeSessionRecord, electionKey, sessionKey } from '../../wire/bucket-json.js';
-import { type FoundLeader, type LeaderSource, sendUntilAnswered } from './leader-source.js';
+import { GraftError } from '../../../base/errors.ts';
+import type { Clock, Timers } from '../../../runtime/clock.ts';
+import type { BucketReply } from '../../buckets/bucket-driver.ts';
+import type { BucketWords } from '../../core/bucket-words.ts';
+import type { ElectionName, Session } from '../../core/ids.ts';
+import type { ObservedWrite, SessionRecord } from '../../core/jetstream/records.ts';
+import { decodeMetadata } from '../../core/profile.ts';
+import { decodeElectionRecord, decodeSessionRecord, electionKey, sessionKey } from '../../wire/bucket-json.ts';
+import { type FoundLeader, type LeaderSource, sendUntilAnswered } from './leader-source.ts';
 
 /** Lookups must not delay this member's renewals. */
 const MAX_IN_FLIGHT = 16;
@@ -52,8 +52,12 @@ export class BucketLeaders implements LeaderSource {
     const found = new Map<ElectionName, FoundLeader>();
     const sessionReads = new Map<Session, Promise<SessionRecord | undefined>>();
     const lookUpOne = async (election: ElectionName): Promise<void> => {
-      const read = this.#elections.get(election) ?? { holder: undefined, hasLeader: false, readMs: 0, readsDue: 0 };
-      this.#elections.set(election, read);
+      const read = this.#elections.getOrInsert(election, {
+        holder: undefined,
+        hasLeader: false,
+        readMs: 0,
+        readsDue: 0,
+      });
       read.readMs = this.#deps.clock.nowMs();
       const record = decodeElectionRecord(await this.#read(electionKey(election)));
       read.holder = record?.isFree === false ? record.session : undefined;

@@ -1,9 +1,9 @@
-import { GraftError } from '../../../base/errors.js';
-import type { Clock, Timers } from '../../../runtime/clock.js';
-import { onAbort, untilAborted } from '../../../runtime/timeouts.js';
-import type { ElectionName } from '../../core/ids.js';
-import { storedElections } from '../../core/shard-names.js';
-import type { FoundLeader, LeaderHint, LeaderSource } from './leader-source.js';
+import { GraftError } from '../../../base/errors.ts';
+import type { Clock, Timers } from '../../../runtime/clock.ts';
+import { onAbort, untilAborted } from '../../../runtime/timeouts.ts';
+import type { ElectionName } from '../../core/ids.ts';
+import { storedElections } from '../../core/shard-names.ts';
+import type { FoundLeader, LeaderHint, LeaderSource } from './leader-source.ts';
 
 /** The maximum number of elections that a member follows. Beyond it, the least recently used unwatched one is dropped. */
 const MAX_FOLLOWED = 10_000;

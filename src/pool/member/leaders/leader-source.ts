@@ -1,9 +1,9 @@
-import type { Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { Timers } from '../../../runtime/clock.js';
-import { within } from '../../../runtime/timeouts.js';
-import type { ElectionName, Session } from '../../core/ids.js';
-import type { MemberMetadata } from '../../core/profile.js';
+import type { Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { Timers } from '../../../runtime/clock.ts';
+import { within } from '../../../runtime/timeouts.ts';
+import type { ElectionName, Session } from '../../core/ids.ts';
+import type { MemberMetadata } from '../../core/profile.ts';
 
 /** The member that led an election a moment ago. It is a hint: only the fencing token is a guarantee. */
 export interface LeaderHint {

@@ -1,9 +1,9 @@
-import type { WriteNumber } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import { Electorate } from '../../../election/core/electorate.js';
-import type { ReplicaSeat, RosterMember, StorageId } from '../../../election/core/seats.js';
-import { clusterIdOf, findMember, rosterOf } from './roster.js';
-import type { SeatList } from './seats.js';
+import type { WriteNumber } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import { Electorate } from '../../../election/core/electorate.ts';
+import type { ReplicaSeat, RosterMember, StorageId } from '../../../election/core/seats.ts';
+import { clusterIdOf, findMember, rosterOf } from './roster.ts';
+import type { SeatList } from './seats.ts';
 
 /** A configuration in the log, and the index of its entry. */
 export interface ConfigurationEntry {

@@ -1,9 +1,9 @@
 // The directories that have left a configuration (docs/internals/replication.md, rule 38, a lost disk). Without this record,
 // a replaced machine that boots again looks like a new directory, and would displace its replacement while that restarts.
 
-import type { ReplicaSeat } from '../../../election/core/seats.js';
-import { findMember, RESERVED } from './roster.js';
-import type { FormerMember, Roster, SeatList } from './seats.js';
+import type { ReplicaSeat } from '../../../election/core/seats.ts';
+import { findMember, RESERVED } from './roster.ts';
+import type { FormerMember, Roster, SeatList } from './seats.ts';
 
 /** The oldest ones are forgotten. */
 export const MAX_FORMER_MEMBERS = 64;

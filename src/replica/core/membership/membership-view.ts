@@ -1,6 +1,6 @@
-import type { Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { ReplicaRole } from '../../../base/states.js';
+import type { Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { ReplicaRole } from '../../../base/states.ts';
 
 export interface MemberRole {
   readonly id: NodeId;

@@ -1,6 +1,6 @@
-import type { Incarnation } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { ReplicaMember, ReplicaRole } from '../../../base/states.js';
+import type { Incarnation } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { ReplicaMember, ReplicaRole } from '../../../base/states.ts';
 
 /** The part of a notice that asks whether its sender is a member (docs/internals/replication.md, rule 37, joining). */
 export interface Hello {

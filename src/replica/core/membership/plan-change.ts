@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../base/names.js';
-import type { RosterMember } from '../../../election/core/seats.js';
-import type { ChangeRefusal, MemberChange } from './messages.js';
-import { findMember, MAX_MEMBERS, RESERVED, withMember, withoutMember } from './roster.js';
-import type { Roster } from './seats.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { RosterMember } from '../../../election/core/seats.ts';
+import type { ChangeRefusal, MemberChange } from './messages.ts';
+import { findMember, MAX_MEMBERS, RESERVED, withMember, withoutMember } from './roster.ts';
+import type { Roster } from './seats.ts';
 
 /** The next step toward the result that a caller wants. */
 export type ChangePlan =

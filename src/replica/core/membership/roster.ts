@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../base/names.js';
-import type { RosterMember } from '../../../election/core/seats.js';
-import type { Roster, SeatList } from './seats.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { RosterMember } from '../../../election/core/seats.ts';
+import type { Roster, SeatList } from './seats.ts';
 
 /** The limit for the members of a cluster, whatever their roles (docs/internals/replication.md, rule 37, joining). */
 export const MAX_MEMBERS = 32;

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../base/names.js';
-import type { ReplicaSeat, RosterMember, StorageId } from '../../../election/core/seats.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { ReplicaSeat, RosterMember, StorageId } from '../../../election/core/seats.ts';
 
 /** A directory that was a member (rule 38, a lost disk). */
 export interface FormerMember {

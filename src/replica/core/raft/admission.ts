@@ -1,10 +1,10 @@
-import type { Incarnation, Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { Hello, HelloVerdict } from '../membership/messages.js';
-import { MAX_MEMBERS } from '../membership/roster.js';
-import { noticeOf } from '../replication/configuration-exchange.js';
-import type { SeatNotice } from '../replication/messages.js';
-import type { OwnLog } from './candidate.js';
+import type { Incarnation, Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { Hello, HelloVerdict } from '../membership/messages.ts';
+import { MAX_MEMBERS } from '../membership/roster.ts';
+import { noticeOf } from '../replication/configuration-exchange.ts';
+import type { SeatNotice } from '../replication/messages.ts';
+import type { OwnLog } from './candidate.ts';
 
 /** How a replica takes part in changes of members. A replica whose driver or storage lacks format 2 has none. */
 export interface MembershipOptions {

@@ -1,6 +1,6 @@
-import type { StorageId } from '../../../election/core/seats.js';
-import type { Configuration } from '../membership/configuration.js';
-import { isAtLeast, type LogPosition } from '../replication/log.js';
+import type { StorageId } from '../../../election/core/seats.ts';
+import type { Configuration } from '../membership/configuration.ts';
+import { isAtLeast, type LogPosition } from '../replication/log.ts';
 
 /** What a vote request says about the candidate's log. It travels as the request's opaque `position`. */
 export interface Candidate {

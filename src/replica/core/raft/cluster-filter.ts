@@ -1,9 +1,9 @@
-import type { Message } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { Configuration } from '../membership/configuration.js';
-import { clusterIdOf, knowsAny, MAX_MEMBERS, rosterOf } from '../membership/roster.js';
-import type { SeatList } from '../membership/seats.js';
-import type { ReplicaMessage, SeatNotice } from '../replication/messages.js';
+import type { Message } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { Configuration } from '../membership/configuration.ts';
+import { clusterIdOf, knowsAny, MAX_MEMBERS, rosterOf } from '../membership/roster.ts';
+import type { SeatList } from '../membership/seats.ts';
+import type { ReplicaMessage, SeatNotice } from '../replication/messages.ts';
 
 /** Tells the messages of a replica's own cluster from those of another one with the same name (rule 40, founding). */
 export class ClusterFilter {

@@ -1,10 +1,10 @@
 // What a `ReplicaComparison` reads and emits. It changes nothing outside its `RaftGroup`.
-import type { Incarnation } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { Diagnosis } from '../../../base/remedies.js';
-import type { Quarantine } from '../membership/seats.js';
-import type { LogIndex } from '../replication/log.js';
-import type { Checksum, Comparison } from '../replication/messages.js';
+import type { Incarnation } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { Diagnosis } from '../../../base/remedies.ts';
+import type { Quarantine } from '../membership/seats.ts';
+import type { LogIndex } from '../replication/log.ts';
+import type { Checksum, Comparison } from '../replication/messages.ts';
 
 /** A read-only view of the state machine. `ReplicatedState` and `Checksums` document the members. */
 export interface MachineView {

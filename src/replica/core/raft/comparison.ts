@@ -1,14 +1,14 @@
-import type { Instant } from '../../../base/instants.js';
-import type { NodeId } from '../../../base/names.js';
-import type { ReplicaStatus } from '../../../base/states.js';
-import type { Quarantine } from '../membership/seats.js';
-import type { LogIndex } from '../replication/log.js';
-import type { Checksum, Comparison } from '../replication/messages.js';
-import type { ComparisonOptions, ComparisonRound } from './comparison-io.js';
-import type { DivergenceCheck } from './divergence.js';
-import type { MachineVersions } from './machine-versions.js';
-import type { RaftInput } from './raft-io.js';
-import type { RaftState } from './raft-state.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { ReplicaStatus } from '../../../base/states.ts';
+import type { Quarantine } from '../membership/seats.ts';
+import type { LogIndex } from '../replication/log.ts';
+import type { Checksum, Comparison } from '../replication/messages.ts';
+import type { ComparisonOptions, ComparisonRound } from './comparison-io.ts';
+import type { DivergenceCheck } from './divergence.ts';
+import type { MachineVersions } from './machine-versions.ts';
+import type { RaftInput } from './raft-io.ts';
+import type { RaftState } from './raft-state.ts';
 
 const ROUND_MS = 1_000;
 /** The first round comes sooner: a replica that has stopped may just have been restarted with the same damage. */

@@ -1,9 +1,9 @@
-import { describe, type NodeId } from '../../../base/names.js';
-import type { Quarantine } from '../membership/seats.js';
-import type { LogIndex } from '../replication/log.js';
-import type { Checksum, Comparison } from '../replication/messages.js';
-import type { ComparisonOptions, ComparisonRound } from './comparison-io.js';
-import type { RaftState } from './raft-state.js';
+import { describe, type NodeId } from '../../../base/names.ts';
+import type { Quarantine } from '../membership/seats.ts';
+import type { LogIndex } from '../replication/log.ts';
+import type { Checksum, Comparison } from '../replication/messages.ts';
+import type { ComparisonOptions, ComparisonRound } from './comparison-io.ts';
+import type { RaftState } from './raft-state.ts';
 
 /** What one replica has at an index. */
 export type ChecksumSample = Checksum & Pick<Comparison, 'from' | 'since' | 'machineVersion'>;

@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../base/names.js';
-import { findMember } from '../membership/roster.js';
-import type { Roster } from '../membership/seats.js';
-import type { LogIndex } from '../replication/log.js';
-import type { LeaderView, Obstacle } from './leader-view.js';
+import type { NodeId } from '../../../base/names.ts';
+import { findMember } from '../membership/roster.ts';
+import type { Roster } from '../membership/seats.ts';
+import type { LogIndex } from '../replication/log.ts';
+import type { LeaderView, Obstacle } from './leader-view.ts';
 
 /**
  * Decides when a leader may append the first configuration of format 2 (docs/internals/replication.md, rule 45, formats).

@@ -1,6 +1,6 @@
-import type { Term } from '../../../base/messages.js';
-import type { LogIndex } from '../replication/log.js';
-import type { RaftState } from './raft-state.js';
+import type { Term } from '../../../base/messages.ts';
+import type { LogIndex } from '../replication/log.ts';
+import type { RaftState } from './raft-state.ts';
 
 // What must hold for a replica's own state after every input (docs/internals/replication.md, section 2). A violation is a bug
 // in this library. The exception discards the effects of the input, so nothing wrong is written or sent, and the replica

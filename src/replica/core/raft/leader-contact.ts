@@ -1,5 +1,5 @@
-import type { Instant } from '../../../base/instants.js';
-import type { Timings } from '../../../base/timings.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { Timings } from '../../../base/timings.ts';
 
 /**
  * Whether a follower has enough evidence of a live leader to report it to another cluster (docs/internals/replication.md,

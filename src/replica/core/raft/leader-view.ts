@@ -1,12 +1,12 @@
-import type { NodeId } from '../../../base/names.js';
-import type { ReplicaMember } from '../../../base/states.js';
-import type { Elector } from '../../../election/core/elector.js';
-import type { LeaderState } from '../../../election/core/leader-state.js';
-import type { ChangeOutcome } from '../membership/messages.js';
-import { rosterOf } from '../membership/roster.js';
-import type { SeatList } from '../membership/seats.js';
-import type { Replicator } from '../replication/replicator.js';
-import type { MembershipOptions } from './admission.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { ReplicaMember } from '../../../base/states.ts';
+import type { Elector } from '../../../election/core/elector.ts';
+import type { LeaderState } from '../../../election/core/leader-state.ts';
+import type { ChangeOutcome } from '../membership/messages.ts';
+import { rosterOf } from '../membership/roster.ts';
+import type { SeatList } from '../membership/seats.ts';
+import type { Replicator } from '../replication/replicator.ts';
+import type { MembershipOptions } from './admission.ts';
 
 /** A leader at the instant of an input. */
 export interface LeaderView {

@@ -1,10 +1,10 @@
-import type { Instant } from '../../../base/instants.js';
-import type { Message } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import { decodeCandidate, isVoterOf } from './candidate.js';
-import type { RaftState } from './raft-state.js';
-import { allowsElection, StallProbe } from './stall-probe.js';
-import type { Succession } from './succession.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { Message } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import { decodeCandidate, isVoterOf } from './candidate.ts';
+import type { RaftState } from './raft-state.ts';
+import { allowsElection, StallProbe } from './stall-probe.ts';
+import type { Succession } from './succession.ts';
 
 /** A leadership transfer that waits until a successor has the whole log. Concurrent requests share one. */
 interface PendingTransfer {

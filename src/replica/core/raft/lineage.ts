@@ -1,7 +1,7 @@
-import { quorumSize } from '../../../base/quorum.js';
-import type { RosterMember } from '../../../election/core/seats.js';
-import { findMember, knowsAny, MAX_MEMBERS, rosterOf } from '../membership/roster.js';
-import type { Lineage, Roster, SeatList } from '../membership/seats.js';
+import { quorumSize } from '../../../base/quorum.ts';
+import type { RosterMember } from '../../../election/core/seats.ts';
+import { findMember, knowsAny, MAX_MEMBERS, rosterOf } from '../membership/roster.ts';
+import type { Lineage, Roster, SeatList } from '../membership/seats.ts';
 
 // How two clusters of one name are related, and which of them has precedence (docs/internals/replication.md, rule 43,
 // recovery). Both clusters evaluate these functions on the same two configurations.

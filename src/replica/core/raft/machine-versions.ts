@@ -1,10 +1,10 @@
-import type { Instant } from '../../../base/instants.js';
-import type { Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { Comparison } from '../replication/messages.js';
-import type { ComparisonOptions } from './comparison-io.js';
-import type { RaftLeadership } from './leadership.js';
-import type { RaftState } from './raft-state.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { Comparison } from '../replication/messages.ts';
+import type { ComparisonOptions } from './comparison-io.ts';
+import type { RaftLeadership } from './leadership.ts';
+import type { RaftState } from './raft-state.ts';
 
 type Responses = ReadonlyMap<NodeId, Comparison>;
 

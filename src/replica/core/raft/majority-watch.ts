@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../base/names.js';
-import { quorumSize } from '../../../base/quorum.js';
-import type { Remedy } from '../../../base/remedies.js';
-import { storageIdOf } from '../membership/configuration.js';
-import type { SeatNotice } from '../replication/messages.js';
-import type { OwnLog } from './candidate.js';
+import type { NodeId } from '../../../base/names.ts';
+import { quorumSize } from '../../../base/quorum.ts';
+import type { Remedy } from '../../../base/remedies.ts';
+import { storageIdOf } from '../membership/configuration.ts';
+import type { SeatNotice } from '../replication/messages.ts';
+import type { OwnLog } from './candidate.ts';
 
 export interface MajorityReport {
   readonly kind: 'report';

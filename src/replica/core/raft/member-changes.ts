@@ -1,25 +1,25 @@
-import type { HeartbeatResponse, Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import { quorumSize } from '../../../base/quorum.js';
-import type { RosterMember, StorageId } from '../../../election/core/seats.js';
-import { memberAt } from '../membership/configuration.js';
-import { withFormerMembers } from '../membership/former-members.js';
+import type { HeartbeatResponse, Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import { quorumSize } from '../../../base/quorum.ts';
+import type { RosterMember, StorageId } from '../../../election/core/seats.ts';
+import { memberAt } from '../membership/configuration.ts';
+import { withFormerMembers } from '../membership/former-members.ts';
 import {
   type ChangeAnswer,
   type ChangeRequest,
   type Hello,
   type HelloVerdict,
   isFinal,
-} from '../membership/messages.js';
-import { planChange } from '../membership/plan-change.js';
-import { findMember, listOf, MAX_MEMBERS, MAX_REMOVED, RESERVED, rosterOf, withMember } from '../membership/roster.js';
-import type { Roster, SeatList } from '../membership/seats.js';
-import type { LogIndex } from '../replication/log.js';
-import type { SeatNotice } from '../replication/messages.js';
-import { FormatUpgrade } from './format-upgrade.js';
-import { describeMembers, type LeaderView, type Obstacle, WAITING } from './leader-view.js';
-import { RoundTrips, tooDistantText } from './round-trips.js';
-import { WriteProbe } from './write-probe.js';
+} from '../membership/messages.ts';
+import { planChange } from '../membership/plan-change.ts';
+import { findMember, listOf, MAX_MEMBERS, MAX_REMOVED, RESERVED, rosterOf, withMember } from '../membership/roster.ts';
+import type { Roster, SeatList } from '../membership/seats.ts';
+import type { LogIndex } from '../replication/log.ts';
+import type { SeatNotice } from '../replication/messages.ts';
+import { FormatUpgrade } from './format-upgrade.ts';
+import { describeMembers, type LeaderView, type Obstacle, WAITING } from './leader-view.ts';
+import { RoundTrips, tooDistantText } from './round-trips.ts';
+import { WriteProbe } from './write-probe.ts';
 
 export type ChangeEffect =
   | { readonly kind: 'answerChange'; readonly to: NodeId; readonly message: ChangeAnswer }

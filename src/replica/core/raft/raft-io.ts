@@ -1,18 +1,18 @@
-import type { Instant } from '../../../base/instants.js';
-import type { Message } from '../../../base/messages.js';
-import type { Effect, Persist } from '../../../election/core/effects.js';
-import type { Input } from '../../../election/core/inputs.js';
-import type { ChangeRequest } from '../membership/messages.js';
-import type { RecoveredLog } from '../replication/log-view.js';
-import type { Comparison, LogMessage, ReplicaMessage, SeatNotice } from '../replication/messages.js';
-import type { ReplicatorEffect } from '../replication/replication-state.js';
-import type { ReplicatorInput } from '../replication/replicator.js';
-import type { AdmissionEffect } from './admission.js';
-import type { ComparisonEffect } from './comparison-io.js';
-import type { MajorityReport } from './majority-watch.js';
-import type { ChangeEffect } from './member-changes.js';
-import type { LocalRead, ReadEffect, ReadMessage } from './read-io.js';
-import type { SnapshotEffect, SnapshotInput, SnapshotMessage } from './snapshots/snapshot-io.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { Message } from '../../../base/messages.ts';
+import type { Effect, Persist } from '../../../election/core/effects.ts';
+import type { Input } from '../../../election/core/inputs.ts';
+import type { ChangeRequest } from '../membership/messages.ts';
+import type { RecoveredLog } from '../replication/log-view.ts';
+import type { Comparison, LogMessage, ReplicaMessage, SeatNotice } from '../replication/messages.ts';
+import type { ReplicatorEffect } from '../replication/replication-state.ts';
+import type { ReplicatorInput } from '../replication/replicator.ts';
+import type { AdmissionEffect } from './admission.ts';
+import type { ComparisonEffect } from './comparison-io.ts';
+import type { MajorityReport } from './majority-watch.ts';
+import type { ChangeEffect } from './member-changes.ts';
+import type { LocalRead, ReadEffect, ReadMessage } from './read-io.ts';
+import type { SnapshotEffect, SnapshotInput, SnapshotMessage } from './snapshots/snapshot-io.ts';
 
 /** Everything that can happen to a `RaftGroup`. */
 export type RaftInput = Instant &

@@ -1,20 +1,20 @@
-import type { Instant } from '../../../base/instants.js';
-import type { WriteNumber } from '../../../base/messages.js';
-import { isNodeId, type NodeId } from '../../../base/names.js';
-import { type Sending, supersedes } from '../../../election/core/effects.js';
-import type { ElectorOptions } from '../../../election/core/election-state.js';
-import { Elector, type ElectorParts } from '../../../election/core/elector.js';
-import { Electorate } from '../../../election/core/electorate.js';
-import type { Input } from '../../../election/core/inputs.js';
-import type { Seats } from '../../../election/core/seats.js';
-import { type Configuration, type ConfigurationOptions, memberAt } from '../membership/configuration.js';
-import type { SeatList } from '../membership/seats.js';
-import type { LogRecord } from '../replication/log.js';
-import type { RecoveredLog } from '../replication/log-view.js';
-import { Replicator, type ReplicatorInput, type ReplicatorParts } from '../replication/replicator.js';
-import type { MembershipOptions } from './admission.js';
-import { type Candidate, candidateOf, encodeCandidate } from './candidate.js';
-import type { RaftEffect } from './raft-io.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { WriteNumber } from '../../../base/messages.ts';
+import { isNodeId, type NodeId } from '../../../base/names.ts';
+import { type Sending, supersedes } from '../../../election/core/effects.ts';
+import type { ElectorOptions } from '../../../election/core/election-state.ts';
+import { Elector, type ElectorParts } from '../../../election/core/elector.ts';
+import { Electorate } from '../../../election/core/electorate.ts';
+import type { Input } from '../../../election/core/inputs.ts';
+import type { Seats } from '../../../election/core/seats.ts';
+import { type Configuration, type ConfigurationOptions, memberAt } from '../membership/configuration.ts';
+import type { SeatList } from '../membership/seats.ts';
+import type { LogRecord } from '../replication/log.ts';
+import type { RecoveredLog } from '../replication/log-view.ts';
+import { Replicator, type ReplicatorInput, type ReplicatorParts } from '../replication/replicator.ts';
+import type { MembershipOptions } from './admission.ts';
+import { type Candidate, candidateOf, encodeCandidate } from './candidate.ts';
+import type { RaftEffect } from './raft-io.ts';
 
 export interface RaftGroupOptions extends Omit<ElectorOptions, 'recovered'> {
   readonly log: RecoveredLog;

@@ -1,6 +1,6 @@
-import type { FromCluster } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { ReadAnswer, ReadRequest, ReadRound, ReadRoundAnswer } from '../replication/messages.js';
+import type { FromCluster } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { ReadAnswer, ReadRequest, ReadRound, ReadRoundAnswer } from '../replication/messages.ts';
 
 /** The messages of `RaftReads`. A {@link ReadAnswer} needs no decision, and goes straight to its callers. */
 export type ReadMessage = FromCluster & (ReadRequest | ReadRound | ReadRoundAnswer);

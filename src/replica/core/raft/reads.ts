@@ -1,10 +1,10 @@
-import type { Instant } from '../../../base/instants.js';
-import type { Term } from '../../../base/messages.js';
-import type { LogIndex } from '../replication/log.js';
-import type { ReadRequest, ReadRound, ReadRoundAnswer, ReplicaMessage } from '../replication/messages.js';
-import { answerRound, ReadIndex } from '../replication/read-index.js';
-import type { RaftState } from './raft-state.js';
-import type { LocalRead, ReadEffect, ReadMessage } from './read-io.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { Term } from '../../../base/messages.ts';
+import type { LogIndex } from '../replication/log.ts';
+import type { ReadRequest, ReadRound, ReadRoundAnswer, ReplicaMessage } from '../replication/messages.ts';
+import { answerRound, ReadIndex } from '../replication/read-index.ts';
+import type { RaftState } from './raft-state.ts';
+import type { LocalRead, ReadEffect, ReadMessage } from './read-io.ts';
 
 /** Beyond this, the oldest early request is dropped (rule 29, bounds), and its replica retries it. */
 export const MAX_EARLY_READS = 32;

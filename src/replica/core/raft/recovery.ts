@@ -1,9 +1,9 @@
-import type { Term } from '../../../base/messages.js';
-import type { ReplicaSeat, RosterMember } from '../../../election/core/seats.js';
-import { listOf } from '../membership/roster.js';
-import type { SeatList } from '../membership/seats.js';
-import { type HardState, hardStateOf, type LogIndex, type LogPosition, type LogRecord } from '../replication/log.js';
-import { lineageAfter } from './lineage.js';
+import type { Term } from '../../../base/messages.ts';
+import type { ReplicaSeat, RosterMember } from '../../../election/core/seats.ts';
+import { listOf } from '../membership/roster.ts';
+import type { SeatList } from '../membership/seats.ts';
+import { type HardState, hardStateOf, type LogIndex, type LogPosition, type LogRecord } from '../replication/log.ts';
+import { lineageAfter } from './lineage.ts';
 
 // A recovery appends one entry to a closed log, with which a new cluster of one begins (docs/internals/replication.md,
 // rule 43, recovery). The entry's term is the `recoveredAtMs` of the new cluster. Nobody ever leads that term, so it has no

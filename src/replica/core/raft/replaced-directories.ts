@@ -1,13 +1,13 @@
 // Keeps a replaced directory out of its cluster (docs/internals/replication.md, rule 38, a lost disk). A committed
 // replacement is final, so any member can tell the old process, and a late message about it is still true.
-import type { NodeId } from '../../../base/names.js';
-import type { Diagnosis } from '../../../base/remedies.js';
-import type { Configuration } from '../membership/configuration.js';
-import { isReplacedIn } from '../membership/former-members.js';
-import type { Hello } from '../membership/messages.js';
-import { noticeOf } from '../replication/configuration-exchange.js';
-import type { LogMessage, SeatNotice } from '../replication/messages.js';
-import type { RaftState } from './raft-state.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { Diagnosis } from '../../../base/remedies.ts';
+import type { Configuration } from '../membership/configuration.ts';
+import { isReplacedIn } from '../membership/former-members.ts';
+import type { Hello } from '../membership/messages.ts';
+import { noticeOf } from '../replication/configuration-exchange.ts';
+import type { LogMessage, SeatNotice } from '../replication/messages.ts';
+import type { RaftState } from './raft-state.ts';
 
 export function replacedDirectory(id: NodeId): Diagnosis {
   const text =

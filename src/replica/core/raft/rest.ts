@@ -1,9 +1,9 @@
-import type { Instant } from '../../../base/instants.js';
-import type { NodeId } from '../../../base/names.js';
-import type { ClusterMembership } from './cluster-membership.js';
-import type { RaftLeadership } from './leadership.js';
-import type { RaftInput } from './raft-io.js';
-import type { RaftState } from './raft-state.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { ClusterMembership } from './cluster-membership.ts';
+import type { RaftLeadership } from './leadership.ts';
+import type { RaftInput } from './raft-io.ts';
+import type { RaftState } from './raft-state.ts';
 
 export interface RestDeps {
   readonly state: RaftState;

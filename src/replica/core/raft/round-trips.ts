@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../base/names.js';
-import type { LeaderView } from './leader-view.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { LeaderView } from './leader-view.ts';
 
 /** A member that is busy, for example with a snapshot, answers late too. It is called too distant only after this long. */
 const TOO_DISTANT_AFTER_MS = 3_000;

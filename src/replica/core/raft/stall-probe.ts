@@ -1,6 +1,6 @@
-import type { Instant } from '../../../base/instants.js';
-import type { LogIndex } from '../replication/log.js';
-import type { RaftState } from './raft-state.js';
+import type { Instant } from '../../../base/instants.ts';
+import type { LogIndex } from '../replication/log.ts';
+import type { RaftState } from './raft-state.ts';
 
 /** The pause after a slow probe, in multiples of its duration. Without it, the probes would keep slow disks busy. */
 const BACKOFF_FACTOR = 4;

@@ -1,14 +1,14 @@
-import type { Message } from '../../../base/messages.js';
-import { quorumSize } from '../../../base/quorum.js';
-import type { Diagnosis, Remedy } from '../../../base/remedies.js';
-import type { StorageId } from '../../../election/core/seats.js';
-import { type Configuration, hasMember } from '../membership/configuration.js';
-import { listOf, MAX_MEMBERS, rosterOf } from '../membership/roster.js';
-import type { SeatList } from '../membership/seats.js';
-import type { LogRecord } from '../replication/log.js';
-import type { ReplicaMessage, SeatNotice } from '../replication/messages.js';
-import type { OwnLog } from './candidate.js';
-import { awaitedMembers, isEstablished, isLaterRecovery, overrules, succeeds } from './lineage.js';
+import type { Message } from '../../../base/messages.ts';
+import { quorumSize } from '../../../base/quorum.ts';
+import type { Diagnosis, Remedy } from '../../../base/remedies.ts';
+import type { StorageId } from '../../../election/core/seats.ts';
+import { type Configuration, hasMember } from '../membership/configuration.ts';
+import { listOf, MAX_MEMBERS, rosterOf } from '../membership/roster.ts';
+import type { SeatList } from '../membership/seats.ts';
+import type { LogRecord } from '../replication/log.ts';
+import type { ReplicaMessage, SeatNotice } from '../replication/messages.ts';
+import type { OwnLog } from './candidate.ts';
+import { awaitedMembers, isEstablished, isLaterRecovery, overrules, succeeds } from './lineage.ts';
 
 /** What follows from a message of another cluster with the same name. */
 export type ForeignVerdict =

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../base/names.js';
-import { quorumSize } from '../../../base/quorum.js';
-import type { RosterMember } from '../../../election/core/seats.js';
-import type { Roster } from '../membership/seats.js';
-import type { LogIndex } from '../replication/log.js';
-import { type LeaderView, type Obstacle, WAITING } from './leader-view.js';
+import type { NodeId } from '../../../base/names.ts';
+import { quorumSize } from '../../../base/quorum.ts';
+import type { RosterMember } from '../../../election/core/seats.ts';
+import type { Roster } from '../membership/seats.ts';
+import type { LogIndex } from '../replication/log.ts';
+import { type LeaderView, type Obstacle, WAITING } from './leader-view.ts';
 
 /**
  * The evidence, for one change of members, that the new voters can write (docs/internals/replication.md, rule 35).

@@ -1,4 +1,4 @@
-import type { LogIndex } from './log.js';
+import type { LogIndex } from './log.ts';
 
 // The decisions that bound the shared log of a host (docs/internals/groups.md, rule G10, cleaning).
 

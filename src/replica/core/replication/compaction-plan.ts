@@ -1,4 +1,4 @@
-import type { LogIndex } from './log.js';
+import type { LogIndex } from './log.ts';
 
 // What a compaction does next, and how much of the log it keeps (docs/internals/replication.md, rules 28 and 51).
 // replica/snapshots/compactor.ts performs the actions, and compaction.ts limits every removal to what is safe.

@@ -1,4 +1,4 @@
-import type { LogIndex } from './log.js';
+import type { LogIndex } from './log.ts';
 
 // How much of a log may be removed (docs/internals/replication.md, rule 28, snapshots).
 

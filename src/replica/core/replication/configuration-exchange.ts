@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../base/names.js';
-import { type Configuration, hasMember } from '../membership/configuration.js';
-import { clusterIdOf, listOf } from '../membership/roster.js';
-import type { SeatList } from '../membership/seats.js';
-import type { SeatNotice } from './messages.js';
-import type { ReplicationState } from './replication-state.js';
+import type { NodeId } from '../../../base/names.ts';
+import { type Configuration, hasMember } from '../membership/configuration.ts';
+import { clusterIdOf, listOf } from '../membership/roster.ts';
+import type { SeatList } from '../membership/seats.ts';
+import type { SeatNotice } from './messages.ts';
+import type { ReplicationState } from './replication-state.ts';
 
 /** The limit for the other clusters of one name that a founder tells apart. With more, it founds none. */
 const MAX_CLUSTERS = 32;

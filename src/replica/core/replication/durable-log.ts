@@ -1,8 +1,8 @@
-import type { WriteNumber } from '../../../base/messages.js';
-import type { StorageId } from '../../../election/core/seats.js';
-import type { SeatList } from '../membership/seats.js';
-import type { HardState, LogIndex, LogPosition, LogRecord } from './log.js';
-import { LogView, type RecoveredLog } from './log-view.js';
+import type { WriteNumber } from '../../../base/messages.ts';
+import type { StorageId } from '../../../election/core/seats.ts';
+import type { SeatList } from '../membership/seats.ts';
+import type { HardState, LogIndex, LogPosition, LogRecord } from './log.ts';
+import { LogView, type RecoveredLog } from './log-view.ts';
 
 /** What a storage knows about a log without reading its entries. */
 export interface LogOutline {

@@ -1,8 +1,8 @@
-import type { Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { LogEntry, LogIndex } from './log.js';
-import type { AppendRequest } from './messages.js';
-import type { ReplicationState } from './replication-state.js';
+import type { Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { LogEntry, LogIndex } from './log.ts';
+import type { AppendRequest } from './messages.ts';
+import type { ReplicationState } from './replication-state.ts';
 
 /** What a follower knows about the leader of one term. */
 interface FollowedLeader {

@@ -1,14 +1,14 @@
-import type { Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { TransferProgress } from '../../../base/states.js';
-import type { StorageId } from '../../../election/core/seats.js';
-import { hasMember, storageIdOf } from '../membership/configuration.js';
-import type { SeatList } from '../membership/seats.js';
-import type { LogEntry, LogIndex } from './log.js';
-import { sliceByBytes } from './log-view.js';
-import type { Acknowledgement, Mismatch, SeatNotice } from './messages.js';
-import { Progress } from './progress.js';
-import type { ReplicationState } from './replication-state.js';
+import type { Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { TransferProgress } from '../../../base/states.ts';
+import type { StorageId } from '../../../election/core/seats.ts';
+import { hasMember, storageIdOf } from '../membership/configuration.ts';
+import type { SeatList } from '../membership/seats.ts';
+import type { LogEntry, LogIndex } from './log.ts';
+import { sliceByBytes } from './log-view.ts';
+import type { Acknowledgement, Mismatch, SeatNotice } from './messages.ts';
+import { Progress } from './progress.ts';
+import type { ReplicationState } from './replication-state.ts';
 
 /** A follower that is up to date is probed after this many resend intervals. */
 const IDLE_INTERVALS = 10;

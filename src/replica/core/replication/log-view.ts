@@ -1,9 +1,9 @@
-import type { Term } from '../../../base/messages.js';
-import { diagnose } from '../../../base/remedies.js';
-import type { StorageId } from '../../../election/core/seats.js';
-import type { ConfigurationEntry } from '../membership/configuration.js';
-import type { SeatList } from '../membership/seats.js';
-import type { HardState, LogEntry, LogIndex, LogPosition } from './log.js';
+import type { Term } from '../../../base/messages.ts';
+import { diagnose } from '../../../base/remedies.ts';
+import type { StorageId } from '../../../election/core/seats.ts';
+import type { ConfigurationEntry } from '../membership/configuration.ts';
+import type { SeatList } from '../membership/seats.ts';
+import type { HardState, LogEntry, LogIndex, LogPosition } from './log.ts';
 
 /** Consecutive entries of one term. */
 interface TermRun {

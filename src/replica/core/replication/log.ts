@@ -1,6 +1,6 @@
-import type { Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { SeatList } from '../membership/seats.js';
+import type { Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { SeatList } from '../membership/seats.ts';
 
 /** The position of an entry in the log: a safe integer from 1. */
 export type LogIndex = number;

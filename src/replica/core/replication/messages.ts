@@ -1,9 +1,9 @@
-import type { FromCluster, Incarnation, Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { StorageId } from '../../../election/core/seats.js';
-import type { ChangeAnswer, ChangeRequest, Hello, HelloAnswer } from '../membership/messages.js';
-import type { SeatList } from '../membership/seats.js';
-import type { LogEntry, LogIndex, LogPosition } from './log.js';
+import type { FromCluster, Incarnation, Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { StorageId } from '../../../election/core/seats.ts';
+import type { ChangeAnswer, ChangeRequest, Hello, HelloAnswer } from '../membership/messages.ts';
+import type { SeatList } from '../membership/seats.ts';
+import type { LogEntry, LogIndex, LogPosition } from './log.ts';
 
 /** AppendEntries (diss. 3.5): the entries after `previous`, and the commit index. */
 export interface AppendRequest {

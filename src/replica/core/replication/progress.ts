@@ -1,8 +1,8 @@
-import type { NodeId } from '../../../base/names.js';
-import type { TransferProgress } from '../../../base/states.js';
-import type { StorageId } from '../../../election/core/seats.js';
-import { LinkEstimate } from './link-estimate.js';
-import type { LogEntry, LogIndex } from './log.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { TransferProgress } from '../../../base/states.ts';
+import type { StorageId } from '../../../election/core/seats.ts';
+import { LinkEstimate } from './link-estimate.ts';
+import type { LogEntry, LogIndex } from './log.ts';
 
 /** The payload limit of one request, unless a single entry is larger. */
 const REQUEST_BYTES = 256 * 1024;

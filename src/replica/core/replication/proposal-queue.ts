@@ -1,7 +1,7 @@
 // A compact, lossless store of proposal ids. A replica remembers 65,536 of them, and a host has thousands of replicas.
-import type { Incarnation } from '../../../base/messages.js';
-import type { LogIndex } from './log.js';
-import type { RequestId } from './messages.js';
+import type { Incarnation } from '../../../base/messages.ts';
+import type { LogIndex } from './log.ts';
+import type { RequestId } from './messages.ts';
 
 export interface RememberedProposal extends RequestId {
   readonly index: LogIndex;

@@ -1,7 +1,7 @@
-import type { Term } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { Configuration } from '../membership/configuration.js';
-import type { ReadRound, ReadRoundAnswer } from './messages.js';
+import type { Term } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { Configuration } from '../membership/configuration.ts';
+import type { ReadRound, ReadRoundAnswer } from './messages.ts';
 
 /** Further reads are dropped (rule 29, bounds), and their replicas retry them. */
 export const MAX_WAITING_READS = 65_536;

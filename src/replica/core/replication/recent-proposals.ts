@@ -1,6 +1,6 @@
-import type { LogIndex } from './log.js';
-import type { CommandBatch, RequestId } from './messages.js';
-import { ProposalQueue, type RememberedProposal } from './proposal-queue.js';
+import type { LogIndex } from './log.ts';
+import type { CommandBatch, RequestId } from './messages.ts';
+import { ProposalQueue, type RememberedProposal } from './proposal-queue.ts';
 
 /** The number of entries whose proposals are remembered. */
 const REMEMBERED = 65_536;

@@ -1,10 +1,10 @@
-import type { Term, WriteNumber } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { Configuration } from '../membership/configuration.js';
-import type { SeatList } from '../membership/seats.js';
-import { type HardState, hardStateOf, type LogEntry, type LogIndex, type LogPosition, type LogRecord } from './log.js';
-import { LogView, type RecoveredLog } from './log-view.js';
-import type { LogMessage } from './messages.js';
+import type { Term, WriteNumber } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { Configuration } from '../membership/configuration.ts';
+import type { SeatList } from '../membership/seats.ts';
+import { type HardState, hardStateOf, type LogEntry, type LogIndex, type LogPosition, type LogRecord } from './log.ts';
+import { LogView, type RecoveredLog } from './log-view.ts';
+import type { LogMessage } from './messages.ts';
 
 /** The state of the election at the instant of an input. */
 export interface ElectionFacts extends HardState {

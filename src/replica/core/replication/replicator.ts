@@ -1,22 +1,22 @@
-import type { Term, WriteNumber } from '../../../base/messages.js';
-import type { NodeId } from '../../../base/names.js';
-import type { TransferProgress } from '../../../base/states.js';
-import type { Configuration } from '../membership/configuration.js';
-import { RESERVED } from '../membership/roster.js';
-import type { SeatList } from '../membership/seats.js';
-import { ConfigurationExchange } from './configuration-exchange.js';
-import { EntryReceiver } from './entry-receiver.js';
-import { EntrySender, NOBODY } from './entry-sender.js';
-import type { LogEntry, LogIndex, LogPosition } from './log.js';
-import type { LogMessage } from './messages.js';
-import type { Progress } from './progress.js';
+import type { Term, WriteNumber } from '../../../base/messages.ts';
+import type { NodeId } from '../../../base/names.ts';
+import type { TransferProgress } from '../../../base/states.ts';
+import type { Configuration } from '../membership/configuration.ts';
+import { RESERVED } from '../membership/roster.ts';
+import type { SeatList } from '../membership/seats.ts';
+import { ConfigurationExchange } from './configuration-exchange.ts';
+import { EntryReceiver } from './entry-receiver.ts';
+import { EntrySender, NOBODY } from './entry-sender.ts';
+import type { LogEntry, LogIndex, LogPosition } from './log.ts';
+import type { LogMessage } from './messages.ts';
+import type { Progress } from './progress.ts';
 import {
   type ElectionFacts,
   FlushedEntries,
   ReplicationState,
   type ReplicatorEffect,
   type ReplicatorOptions,
-} from './replication-state.js';
+} from './replication-state.ts';
 
 /** Everything that can happen to a {@link Replicator}, with the monotonic time. */
 export type ReplicatorInput = { readonly nowMs: number } & (

@@ -1,5 +1,5 @@
-import type { LogPosition } from './log.js';
-import type { LogView } from './log-view.js';
+import type { LogPosition } from './log.ts';
+import type { LogView } from './log-view.ts';
 
 /** How far a state has come: the last entry that was begun, and the last command, which may be in the middle of that entry. */
 export interface StatePosition extends LogPosition {

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../base/names.js';
-import type { Electorate } from '../../../election/core/electorate.js';
-import { MAX_SNAPSHOT_PART_BYTES } from './snapshot-window.js';
+import type { NodeId } from '../../../base/names.ts';
+import type { Electorate } from '../../../election/core/electorate.ts';
+import { MAX_SNAPSHOT_PART_BYTES } from './snapshot-window.ts';
 
 /** A barrier is a probe for the snapshot at this index. Every follower has that one, and responds without any I/O. */
 export const BARRIER_INDEX = 0;

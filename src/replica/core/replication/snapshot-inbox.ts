@@ -1,5 +1,5 @@
-import type { SnapshotPart } from './messages.js';
-import { MAX_SNAPSHOT_WINDOW_BYTES, MAX_SNAPSHOT_WINDOW_PARTS } from './snapshot-window.js';
+import type { SnapshotPart } from './messages.ts';
+import { MAX_SNAPSHOT_WINDOW_BYTES, MAX_SNAPSHOT_WINDOW_PARTS } from './snapshot-window.ts';
 
 /** Leaves room for probes between the parts of a window. */
 const MAX_MESSAGES = 2 * MAX_SNAPSHOT_WINDOW_PARTS;

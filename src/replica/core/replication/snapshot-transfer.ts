@@ -1,10 +1,10 @@
-import type { SnapshotProgress } from './messages.js';
+import type { SnapshotProgress } from './messages.ts';
 import {
   MAX_SNAPSHOT_PART_BYTES,
   MAX_SNAPSHOT_WINDOW_PARTS,
   type SnapshotLink,
   SnapshotWindow,
-} from './snapshot-window.js';
+} from './snapshot-window.ts';
 
 /** A part to send. With no bytes it is a probe, to which the follower responds with the offset that it needs. */
 export interface PartToSend {

@@ -1,4 +1,4 @@
-import { LinkEstimate, MIN_WINDOW_BYTES } from './link-estimate.js';
+import { LinkEstimate, MIN_WINDOW_BYTES } from './link-estimate.ts';
 
 /** The unacknowledged bytes of all snapshots that one replica or host sends. */
 export const MAX_SNAPSHOT_WINDOW_BYTES = 16 * 1_048_576;

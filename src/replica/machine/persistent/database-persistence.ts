@@ -1,21 +1,21 @@
-import { GraftError } from '../../../base/errors.js';
-import { diagnose } from '../../../base/remedies.js';
-import type { Clock } from '../../../runtime/clock.js';
-import type { LogIndex, LogPosition } from '../../core/replication/log.js';
-import { LogView } from '../../core/replication/log-view.js';
-import { type ResumeFacts, type ResumeRefusal, ResumeRules } from '../../core/replication/resume-rules.js';
-import type { ReplicaLimits } from '../../limits/limits.js';
-import type { LogContent, ReplicaLog } from '../../log/replica-log.js';
-import type { SnapshotReader } from '../../storage/log-storage.js';
-import type { StateHeader } from '../../wire/codec.js';
-import { encodeCheckpointMarker, isCheckpointMarker } from '../../wire/persistent-formats.js';
-import type { ApplyQueue } from '../apply-queue.js';
-import type { CapturedState, Persistence, SendableSnapshot } from '../persistence.js';
-import { readHeader } from '../replicated-state.js';
-import { decodeState } from '../state-stream.js';
-import { type CapturedDatabase, LiveSnapshot, type LiveSource } from './live-snapshot.js';
-import type { DatabaseGate, DatabaseLocation } from './managed-database.js';
-import type { PersistentState } from './persistent-state.js';
+import { GraftError } from '../../../base/errors.ts';
+import { diagnose } from '../../../base/remedies.ts';
+import type { Clock } from '../../../runtime/clock.ts';
+import type { LogIndex, LogPosition } from '../../core/replication/log.ts';
+import { LogView } from '../../core/replication/log-view.ts';
+import { type ResumeFacts, type ResumeRefusal, ResumeRules } from '../../core/replication/resume-rules.ts';
+import type { ReplicaLimits } from '../../limits/limits.ts';
+import type { LogContent, ReplicaLog } from '../../log/replica-log.ts';
+import type { SnapshotReader } from '../../storage/log-storage.ts';
+import type { StateHeader } from '../../wire/codec.ts';
+import { encodeCheckpointMarker, isCheckpointMarker } from '../../wire/persistent-formats.ts';
+import type { ApplyQueue } from '../apply-queue.ts';
+import type { CapturedState, Persistence, SendableSnapshot } from '../persistence.ts';
+import { readHeader } from '../replicated-state.ts';
+import { decodeState } from '../state-stream.ts';
+import { type CapturedDatabase, LiveSnapshot, type LiveSource } from './live-snapshot.ts';
+import type { DatabaseGate, DatabaseLocation } from './managed-database.ts';
+import type { PersistentState } from './persistent-state.ts';
 
 // A replica whose state is in a database (docs/internals/replication.md, rule 52, persistent machines). Read on in this order:
 //

@@ -1,10 +1,10 @@
 import { types } from 'node:util';
-import { causeText, GraftError } from '../../../base/errors.js';
-import type { Clock, Timer } from '../../../runtime/clock.js';
-import { onAbort } from '../../../runtime/timeouts.js';
-import { describeRefused } from '../../state-machine.js';
-import { encodeAsyncState } from '../state-stream.js';
-import type { PersistentSnapshot } from './persistent-state-machine.js';
+import { causeText, GraftError } from '../../../base/errors.ts';
+import type { Clock, Timer } from '../../../runtime/clock.ts';
+import { onAbort } from '../../../runtime/timeouts.ts';
+import { describeRefused } from '../../state-machine.ts';
+import { encodeAsyncState } from '../state-stream.ts';
+import type { PersistentSnapshot } from './persistent-state-machine.ts';
 
 const PIECE_BYTES = 256 * 1_024;
 /** An open read transaction keeps a database from reusing space, so a backup that nobody reads is ended. */

@@ -1,10 +1,10 @@
-import { causeText, GraftError } from '../../../base/errors.js';
-import type { Clock } from '../../../runtime/clock.js';
-import type { Bookmark } from '../../core/replication/resume-rules.js';
-import { describeRefused, type Entry, isThenable } from '../../state-machine.js';
-import { decodeBookmark, encodeBookmark } from '../../wire/persistent-formats.js';
-import { DatabaseView, snapshotEnded } from './database-view.js';
-import type { PersistentStateMachine } from './persistent-state-machine.js';
+import { causeText, GraftError } from '../../../base/errors.ts';
+import type { Clock } from '../../../runtime/clock.ts';
+import type { Bookmark } from '../../core/replication/resume-rules.ts';
+import { describeRefused, type Entry, isThenable } from '../../state-machine.ts';
+import { decodeBookmark, encodeBookmark } from '../../wire/persistent-formats.ts';
+import { DatabaseView, snapshotEnded } from './database-view.ts';
+import type { PersistentStateMachine } from './persistent-state-machine.ts';
 
 export interface DatabaseDeps {
   readonly clock: Clock;

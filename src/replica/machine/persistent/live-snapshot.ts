@@ -1,10 +1,10 @@
-import { GraftError } from '../../../base/errors.js';
-import type { LogPosition } from '../../core/replication/log.js';
-import type { SnapshotPlace, SnapshotReader } from '../../storage/log-storage.js';
-import { StateDigest } from '../../storage/snapshot-format.js';
-import type { Capture } from '../machine-snapshots.js';
-import { checkRepeated } from '../state-stream.js';
-import { type DatabaseView, UNREPEATABLE_ADVICE } from './database-view.js';
+import { GraftError } from '../../../base/errors.ts';
+import type { LogPosition } from '../../core/replication/log.ts';
+import type { SnapshotPlace, SnapshotReader } from '../../storage/log-storage.ts';
+import { StateDigest } from '../../storage/snapshot-format.ts';
+import type { Capture } from '../machine-snapshots.ts';
+import { checkRepeated } from '../state-stream.ts';
+import { type DatabaseView, UNREPEATABLE_ADVICE } from './database-view.ts';
 
 /** The state of a persistent machine after an entry: the header in `chunks`, and the rest in `view`. */
 export interface CapturedDatabase extends LogPosition {

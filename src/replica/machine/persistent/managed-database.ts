@@ -1,8 +1,8 @@
 import { types } from 'node:util';
-import { GraftError } from '../../../base/errors.js';
-import type { Clock } from '../../../runtime/clock.js';
-import type { SizedDatabase } from '../../limits/database-space.js';
-import type { CommandCodec } from '../../state-machine.js';
+import { GraftError } from '../../../base/errors.ts';
+import type { Clock } from '../../../runtime/clock.ts';
+import type { SizedDatabase } from '../../limits/database-space.ts';
+import type { CommandCodec } from '../../state-machine.ts';
 
 // What a replica and the library's own SQLite machine know of each other, beyond the public `PersistentStateMachine`.
 

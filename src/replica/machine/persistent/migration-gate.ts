@@ -1,7 +1,7 @@
-import { GraftError } from '../../../base/errors.js';
-import { bindContext } from '../../../runtime/async-context.js';
-import { untilAborted } from '../../../runtime/timeouts.js';
-import { encodeMigration, type Migration } from './managed-database.js';
+import { GraftError } from '../../../base/errors.ts';
+import { bindContext } from '../../../runtime/async-context.ts';
+import { untilAborted } from '../../../runtime/timeouts.ts';
+import { encodeMigration, type Migration } from './managed-database.ts';
 
 interface MigrationGateDeps {
   /** A linearizable read. */

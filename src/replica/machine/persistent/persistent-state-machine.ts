@@ -1,4 +1,4 @@
-import type { Entry } from '../../state-machine.js';
+import type { Entry } from '../../state-machine.ts';
 
 /** The key is registered, since a program may load both the ES modules and the CommonJS build. */
 const PERSISTENT = Symbol.for('graft-election.persistent');

@@ -1,17 +1,17 @@
-import type { LogEntry, LogIndex, LogPosition } from '../../core/replication/log.js';
-import type { Bookmark } from '../../core/replication/resume-rules.js';
-import type { CommandCodec } from '../../state-machine.js';
-import type { StateHeader } from '../../wire/codec.js';
-import { encodeBookmark } from '../../wire/persistent-formats.js';
-import { type AppliedProposal, type CommandOutcome, ReplicatedState, readHeader } from '../replicated-state.js';
-import { Database, type DatabaseDeps } from './database.js';
+import type { LogEntry, LogIndex, LogPosition } from '../../core/replication/log.ts';
+import type { Bookmark } from '../../core/replication/resume-rules.ts';
+import type { CommandCodec } from '../../state-machine.ts';
+import type { StateHeader } from '../../wire/codec.ts';
+import { encodeBookmark } from '../../wire/persistent-formats.ts';
+import { type AppliedProposal, type CommandOutcome, ReplicatedState, readHeader } from '../replicated-state.ts';
+import { Database, type DatabaseDeps } from './database.ts';
 import {
   type CommandPosition,
   isEncodedMigration,
   type ManagedDatabase,
   managedDatabaseOf,
-} from './managed-database.js';
-import type { PersistentStateMachine } from './persistent-state-machine.js';
+} from './managed-database.ts';
+import type { PersistentStateMachine } from './persistent-state-machine.ts';
 
 export interface PersistentStateDeps<Command, Result> extends DatabaseDeps {
   readonly logId: string;

@@ -1,8 +1,8 @@
-import { leaseDurationMs } from '../../../base/lease.js';
-import type { Timings } from '../../../base/timings.js';
-import { shortestMs, timingsOf } from '../../engine/process-timings.js';
-import type { WorldView } from '../events.js';
-import type { MachinePlan, Plan } from '../plan.js';
+import { leaseDurationMs } from '../../../base/lease.ts';
+import type { Timings } from '../../../base/timings.ts';
+import { shortestMs, timingsOf } from '../../engine/process-timings.ts';
+import type { WorldView } from '../events.ts';
+import type { MachinePlan, Plan } from '../plan.ts';
 
 /** Facts about a world that its invariants need from the beginning. */
 export interface GroundRules {

@@ -1,14 +1,14 @@
-import type { Invariant } from '../events.js';
-import type { Plan } from '../plan.js';
-import { groundRulesOf } from './ground-rules.js';
+import type { Invariant } from '../events.ts';
+import type { Plan } from '../plan.ts';
+import { groundRulesOf } from './ground-rules.ts';
 import {
   LeaseGrantsAreKept,
   LeasesNeverOverlap,
   LeaseWasGranted,
   ResponsesMatchHeartbeats,
   TokensRise,
-} from './leases.js';
-import { ALeaderAfterHealing, NoChangeWithoutCause, NoElectionWhileLeaderIsAlive } from './liveness.js';
+} from './leases.ts';
+import { ALeaderAfterHealing, NoChangeWithoutCause, NoElectionWhileLeaderIsAlive } from './liveness.ts';
 import {
   GainedThenLost,
   MemoryIsBounded,
@@ -16,8 +16,8 @@ import {
   NothingImpossibleReported,
   ObserversAreSilent,
   WitnessesNeverCampaign,
-} from './roles.js';
-import { NoLeaseDuringTransfer, TransfersAreRequested } from './transfers.js';
+} from './roles.ts';
+import { NoLeaseDuringTransfer, TransfersAreRequested } from './transfers.ts';
 import {
   DurableBeforeShown,
   OneLeaderATerm,
@@ -25,7 +25,7 @@ import {
   TermsGrowSlowly,
   TermsNeverGoBack,
   VotesAreASet,
-} from './votes.js';
+} from './votes.ts';
 
 /** Creates all invariants for one world. Those whose violation is most informative come first. */
 export function everyInvariant(plan: Plan): readonly Invariant[] {

@@ -1,4 +1,4 @@
-import { leaseDurationMs } from '../../../base/lease.js';
+import { leaseDurationMs } from '../../../base/lease.ts';
 import type {
   Heartbeat,
   HeartbeatResponse,
@@ -6,10 +6,10 @@ import type {
   Message,
   VoteRequest,
   VoteResponse,
-} from '../../../base/messages.js';
-import { quorumSize } from '../../../base/quorum.js';
-import type { WorldEvent, WorldView } from '../events.js';
-import { type GroundRules, timingsOn } from './ground-rules.js';
+} from '../../../base/messages.ts';
+import { quorumSize } from '../../../base/quorum.ts';
+import type { WorldEvent, WorldView } from '../events.ts';
+import { type GroundRules, timingsOn } from './ground-rules.ts';
 
 /** The lease grants that one process has received in one term, with votes or with heartbeat responses. */
 interface Grants {

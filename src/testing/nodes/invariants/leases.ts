@@ -1,9 +1,9 @@
-import type { Message, VoteResponse } from '../../../base/messages.js';
-import { instant } from '../../engine/report.js';
-import type { Invariant, MemberView, WorldEvent, WorldView } from '../events.js';
-import type { Plan } from '../plan.js';
-import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS, timingsOn } from './ground-rules.js';
-import { CampaignTimes, HeartbeatTimes, LeaseModel } from './lease-model.js';
+import type { Message, VoteResponse } from '../../../base/messages.ts';
+import { instant } from '../../engine/report.ts';
+import type { Invariant, MemberView, WorldEvent, WorldView } from '../events.ts';
+import type { Plan } from '../plan.ts';
+import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS, timingsOn } from './ground-rules.ts';
+import { CampaignTimes, HeartbeatTimes, LeaseModel } from './lease-model.ts';
 
 /**
  * At no instant of true time do two nodes lead. A stopped node counts too, since it could resume at that instant. Time

@@ -1,11 +1,11 @@
-import type { HeartbeatResponse, Incarnation } from '../../../base/messages.js';
-import { quorumSize } from '../../../base/quorum.js';
-import { WRITE_STEPS } from '../../engine/plan.js';
-import { instant } from '../../engine/report.js';
-import type { Invariant, WorldEvent, WorldView } from '../events.js';
-import type { Plan } from '../plan.js';
-import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS, timingsOn } from './ground-rules.js';
-import { LeaseModel } from './lease-model.js';
+import type { HeartbeatResponse, Incarnation } from '../../../base/messages.ts';
+import { quorumSize } from '../../../base/quorum.ts';
+import { WRITE_STEPS } from '../../engine/plan.ts';
+import { instant } from '../../engine/report.ts';
+import type { Invariant, WorldEvent, WorldView } from '../events.ts';
+import type { Plan } from '../plan.ts';
+import { clocksKeepTime, type GroundRules, quorumsOverlap, ROUNDING_MS, timingsOn } from './ground-rules.ts';
+import { LeaseModel } from './lease-model.ts';
 
 /** The maximum number of elections that a healed world may need to agree on a leader. */
 const HEALING_ELECTIONS = 5;

@@ -1,10 +1,10 @@
-import type { GraftErrorCode } from '../../../base/errors.js';
-import type { State } from '../../../base/states.js';
-import { shortestMs } from '../../engine/process-timings.js';
-import { instant } from '../../engine/report.js';
-import type { Invariant, WorldEvent, WorldView } from '../events.js';
-import type { Fault, Plan } from '../plan.js';
-import { type GroundRules, quorumsOverlap } from './ground-rules.js';
+import type { GraftErrorCode } from '../../../base/errors.ts';
+import type { State } from '../../../base/states.ts';
+import { shortestMs } from '../../engine/process-timings.ts';
+import { instant } from '../../engine/report.ts';
+import type { Invariant, WorldEvent, WorldView } from '../events.ts';
+import type { Fault, Plan } from '../plan.ts';
+import { type GroundRules, quorumsOverlap } from './ground-rules.ts';
 
 /** The last change that a process has reported. */
 interface Reported {

@@ -1,6 +1,6 @@
-import type { VoteRequest } from '../../../base/messages.js';
-import { instant } from '../../engine/report.js';
-import type { Invariant, WorldEvent, WorldView } from '../events.js';
+import type { VoteRequest } from '../../../base/messages.ts';
+import { instant } from '../../engine/report.ts';
+import type { Invariant, WorldEvent, WorldView } from '../events.ts';
 
 /**
  * A node sends TimeoutNow only after it has given up its lease, and never leads that term again. The successor's vote
@@ -86,8 +86,7 @@ export class TransfersAreRequested implements Invariant {
   }
 
   #onTimeoutNow(id: string, term: number): void {
-    const requested = this.#requested.get(id) ?? new Map<number, number | undefined>();
-    this.#requested.set(id, requested.set(term, requested.get(term)));
+    this.#requested.getOrInsertComputed(id, () => new Map()).getOrInsert(term, undefined);
   }
 
   #isRequested(id: string, { term, transferTerm }: VoteRequest): boolean {

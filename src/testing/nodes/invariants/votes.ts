@@ -1,10 +1,10 @@
-import type { Message, PreVoteRequest } from '../../../base/messages.js';
-import { quorumSize } from '../../../base/quorum.js';
-import type { DurableState } from '../../../election/storage/term-log.js';
-import { instant } from '../../engine/report.js';
-import type { Invariant, WorldEvent, WorldView } from '../events.js';
-import type { Plan } from '../plan.js';
-import { type GroundRules, quorumsOverlap, ROUNDING_MS } from './ground-rules.js';
+import type { Message, PreVoteRequest } from '../../../base/messages.ts';
+import { quorumSize } from '../../../base/quorum.ts';
+import type { DurableState } from '../../../election/storage/term-log.ts';
+import { instant } from '../../engine/report.ts';
+import type { Invariant, WorldEvent, WorldView } from '../events.ts';
+import type { Plan } from '../plan.ts';
+import { type GroundRules, quorumsOverlap, ROUNDING_MS } from './ground-rules.ts';
 
 /**
  * At most one node wins the vote of a term, with or without a lease (election safety). A heartbeat shows that its

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
-import { GraftError } from '../../../base/errors.js';
-import { describe } from '../../../base/names.js';
-import { Attempt, type AttemptOptions, pause } from '../../../runtime/timeouts.js';
+import { GraftError } from '../../../base/errors.ts';
+import { describe } from '../../../base/names.ts';
+import { Attempt, type AttemptOptions, pause } from '../../../runtime/timeouts.ts';
 import {
   checkTls,
   type NamedText,
@@ -9,8 +9,8 @@ import {
   readPem,
   TLS_PARTS,
   type TlsPart,
-} from '../../credential-files.js';
-import { lookupError, NameResolver, type Resolution } from '../../name-resolver.js';
+} from '../../credential-files.ts';
+import { lookupError, NameResolver, type Resolution } from '../../name-resolver.ts';
 import {
   isNatsConnection,
   type NatsConnectionLike,
@@ -18,12 +18,12 @@ import {
   type NatsConnectSource,
   type NatsStatusLike,
   RECOMMENDED_CONNECT_OPTIONS,
-} from '../connection-like.js';
-import { isDisconnect, NO_ANSWER, readClientFailure } from '../connection-monitor.js';
-import { checkConnectOptions } from '../options.js';
-import type { NatsClient } from './import-client.js';
-import { OpenedSockets } from './opened-sockets.js';
-import { atIpAddress, type ServerAddress, ServerPool } from './server-address.js';
+} from '../connection-like.ts';
+import { isDisconnect, NO_ANSWER, readClientFailure } from '../connection-monitor.ts';
+import { checkConnectOptions } from '../options.ts';
+import type { NatsClient } from './import-client.ts';
+import { OpenedSockets } from './opened-sockets.ts';
+import { atIpAddress, type ServerAddress, ServerPool } from './server-address.ts';
 
 /** The timeout for one address, whatever DNS does and however many IP addresses the name has. */
 const DIAL_TIMEOUT_MS = 10_000;
@@ -128,6 +128,8 @@ export class Dialer {
           return await withDialTimeout(signal, (attempt) => this.#dialByName(address, given, attempt, limit));
         } catch (cause) {
           if (signal.aborted) break;
+          // A file in UTF-16 fails with every server, and must end the start at once.
+          if (cause instanceof GraftError && cause.code === 'INVALID_OPTION') throw cause;
           if (cause === overdue && this.#isFirstRound && !isRepeated) turns.push(address);
           else failures.push({ server: address.hostPort, cause });
         }
@@ -234,7 +236,7 @@ interface DialFailure {
 function summarize(failures: readonly DialFailure[]): FailedRound {
   const read = failures.map(({ server, cause }) => ({ server, ...readClientFailure(cause) }));
   const servers = new Map<string, Set<string>>();
-  for (const { server, text } of read) servers.set(text, (servers.get(text) ?? new Set<string>()).add(server));
+  for (const { server, text } of read) servers.getOrInsertComputed(text, () => new Set()).add(server);
   // Servers are dialed in random order. Sorting gives the same failure the same message, so it is reported once.
   const parts = [...servers].map(([text, names]) => `${[...names].sort().join(', ')}: ${text}`).sort();
   const cause = failures.at(-1)?.cause;

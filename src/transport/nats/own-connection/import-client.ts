@@ -1,5 +1,5 @@
-import { causeText, GraftError, isError } from '../../../base/errors.js';
-import { describe } from '../../../base/names.js';
+import { GraftError } from '../../../base/errors.ts';
+import { importFailure, isNotInstalled } from '../../../base/optional-packages.ts';
 
 /** In order of preference. */
 const CLIENTS = ['nats', '@nats-io/transport-node'] as const;
@@ -29,27 +29,13 @@ export async function findNatsClient(importClient?: ImportClient): Promise<NatsC
 async function importUnlessMissing(name: ClientName, importClient?: ImportClient): Promise<object | undefined> {
   try {
     let client: unknown;
-    // Bundlers include a package if its name is a literal in an `import`, and accept that it is missing if the `import`
-    // is awaited inside a `try`. Compiled, these names are plain literals. `as string` keeps TypeScript from looking
-    // for the packages' types, which need not be installed.
+    // Written as literals so that bundlers can follow them.
     if (importClient !== undefined) client = await importClient(name);
     else if (name === 'nats') client = await import('nats' as string);
     else client = await import('@nats-io/transport-node' as string);
     return typeof client === 'object' && client !== null ? client : {};
-  } catch (error) {
-    // Only a missing client package counts as not installed. A client that is installed and broken is an error.
-    if (isMissing(error, name)) return undefined;
-    throw new GraftError('DRIVER_FAILED', `the NATS client ${describe(name)} does not load: ${causeText(error)}`, {
-      cause: error,
-    });
+  } catch (cause) {
+    if (isNotInstalled(name, cause)) return undefined;
+    throw importFailure('DRIVER_FAILED', 'the NATS client', name, cause);
   }
-}
-
-function isMissing(error: unknown, name: string): boolean {
-  return (
-    isError(error) &&
-    'code' in error &&
-    (error.code === 'ERR_MODULE_NOT_FOUND' || error.code === 'MODULE_NOT_FOUND') &&
-    error.message.includes(`'${name}'`)
-  );
 }

@@ -1,6 +1,6 @@
 import { EventEmitter, on, setMaxListeners } from 'node:events';
-import type { GraftError } from '../../../base/errors.js';
-import { untilAborted } from '../../../runtime/timeouts.js';
+import type { GraftError } from '../../../base/errors.ts';
+import { untilAborted } from '../../../runtime/timeouts.ts';
 import type {
   NatsConnectionLike,
   NatsConnectSource,
@@ -9,9 +9,9 @@ import type {
   NatsStatusLike,
   NatsSubscribeOptions,
   NatsSubscriptionLike,
-} from '../connection-like.js';
-import { type Dialed, Dialer } from './dialer.js';
-import { findNatsClient, type ImportClient } from './import-client.js';
+} from '../connection-like.ts';
+import { type Dialed, Dialer } from './dialer.ts';
+import { findNatsClient, type ImportClient } from './import-client.ts';
 
 interface OwnConnectionOptions {
   readonly source: NatsConnectSource;

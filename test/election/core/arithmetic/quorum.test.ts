@@ -1,12 +1,12 @@
 // Rules 2 and 3; diss. 3.4, 3.6.3. Small domains, enumerated and compared with a naive version.
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../../../src/base/names.js';
-import { quorumSize } from '../../../../src/base/quorum.js';
-import { VoteTally } from '../../../../src/election/core/candidacy.js';
-import { Electorate } from '../../../../src/election/core/electorate.js';
-import { LeaderState } from '../../../../src/election/core/leader-state.js';
-import { settle } from '../../../../src/election/core/options.js';
-import { heartbeatResponse } from '../electors.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import { quorumSize } from '../../../../src/base/quorum.ts';
+import { VoteTally } from '../../../../src/election/core/candidacy.ts';
+import { Electorate } from '../../../../src/election/core/electorate.ts';
+import { LeaderState } from '../../../../src/election/core/leader-state.ts';
+import { settle } from '../../../../src/election/core/options.ts';
+import { heartbeatResponse } from '../electors.ts';
 
 const MOST_ROUNDS = 4;
 
@@ -28,11 +28,11 @@ describe('quorumSize', () => {
     [6, 4],
     [7, 4],
     [255, 128],
-  ])('of %d voters is %d', (voters, quorum) => {
+  ])('the quorum of %d voters is %d', (voters, quorum) => {
     expect(quorumSize(voters)).toBe(quorum);
   });
 
-  test('any two quorums of 1 to 7 voters share a voter, and one voter less would not do', () => {
+  test('any two quorums of 1 to 7 voters overlap, and smaller sets need not', () => {
     for (let voters = 1; voters <= 7; voters++) {
       const sets = Array.from({ length: 2 ** voters }, (_, set) => set);
       const disjoint = (size: number) =>
@@ -44,31 +44,34 @@ describe('quorumSize', () => {
 });
 
 describe('VoteTally', () => {
-  type Answer = 'grants' | 'refuses' | 'is silent';
-  const ANSWERS: readonly Answer[] = ['grants', 'refuses', 'is silent'];
+  type VoterResponse = 'grants' | 'refuses' | 'is silent';
+  const RESPONSES: readonly VoterResponse[] = ['grants', 'refuses', 'is silent'];
 
-  /** Counts, with everything at hand. */
-  function naiveOutcome(answers: readonly Answer[]): string {
-    const share = (of: Answer) => answers.filter((answer) => answer === of).length;
-    if (share('grants') > answers.length / 2) return 'won';
-    return share('grants') + share('is silent') > answers.length / 2 ? 'pending' : 'lost';
+  /** The outcome, computed from the full list of responses. */
+  function naiveOutcome(responses: readonly VoterResponse[]): string {
+    const countOf = (of: VoterResponse) => responses.filter((response) => response === of).length;
+    if (countOf('grants') > responses.length / 2) return 'won';
+    return countOf('grants') + countOf('is silent') > responses.length / 2 ? 'pending' : 'lost';
   }
 
-  test.each([1, 2, 3, 4, 5, 6, 7])('of %d voters agrees with counting, for every way to answer', (voters) => {
-    for (const answers of lists(ANSWERS, voters)) {
-      const tally = new VoteTally(new Electorate({ voters: undefined, size: voters }));
-      for (const [index, answer] of answers.entries()) {
-        // Everything twice, as a network may.
-        for (let times = 0; times < 2; times++) {
-          if (answer === 'grants') tally.grant(`n${index}`);
-          if (answer === 'refuses') tally.reject(`n${index}`);
+  test.each([1, 2, 3, 4, 5, 6, 7])(
+    'a tally of %d voters matches a naive count for every combination of responses',
+    (voters) => {
+      for (const responses of lists(RESPONSES, voters)) {
+        const tally = new VoteTally(new Electorate({ voters: undefined, size: voters }));
+        for (const [index, response] of responses.entries()) {
+          // Deliver each response twice, as a network may.
+          for (let times = 0; times < 2; times++) {
+            if (response === 'grants') tally.grant(`n${index}`);
+            if (response === 'refuses') tally.reject(`n${index}`);
+          }
         }
+        expect([responses, tally.outcome()]).toEqual([responses, naiveOutcome(responses)]);
       }
-      expect([answers, tally.outcome()]).toEqual([answers, naiveOutcome(answers)]);
-    }
-  });
+    },
+  );
 
-  test('a grant that follows a refusal counts, a refusal that follows a grant does not', () => {
+  test('a grant overrides an earlier rejection, but a rejection does not override a grant', () => {
     const tally = new VoteTally(new Electorate({ voters: undefined, size: 3 }));
     tally.reject('b');
     tally.grant('b');
@@ -86,7 +89,7 @@ describe('VoteTally', () => {
     expect(tally.outcome()).toBe('won');
   });
 
-  test('remembers no more voters than there are', () => {
+  test('a tally counts at most the cluster size in named grants, and as many anonymous ones', () => {
     const tally = new VoteTally(new Electorate({ voters: undefined, size: 3 }));
     for (let voter = 0; voter < 1000; voter++) tally.grant(`x${voter}`);
     for (let times = 0; times < 1000; times++) tally.grantAnonymously();
@@ -94,14 +97,14 @@ describe('VoteTally', () => {
   });
 });
 
-describe('the newest round that a quorum has answered', () => {
+describe('the newest heartbeat round that a quorum has acknowledged', () => {
   function naive(rounds: readonly number[]): number {
-    // The leader has answered all of its own.
+    // The leader counts as having acknowledged all of its own rounds.
     const all = [...rounds, MOST_ROUNDS].sort((a, b) => b - a);
     return all[quorumSize(all.length) - 1] ?? 0;
   }
 
-  test('agrees with sorting, for every way in which up to 4 others answer, one after the other', () => {
+  test('the quorum round matches a naive sort for every combination of responses from up to 4 followers', () => {
     for (let others = 0; others <= 4; others++) {
       const voters = ['a', 'b', 'c', 'd', 'e'].slice(0, others + 1);
       const settings = settle(parseNodeId('a'), { cluster: { name: 'test', voters } });
@@ -124,13 +127,13 @@ describe('an electorate', () => {
   const listed = new Electorate({ voters: ['a', 'b', 'c'].map((id) => parseNodeId(id)), size: 3 });
   const unlisted = new Electorate({ voters: undefined, size: 3 });
 
-  test('that is listed counts only its own', () => {
+  test('an electorate with a voter list counts only the listed voters', () => {
     expect([listed.includes('a'), listed.includes('x')]).toEqual([true, false]);
     expect([listed.isQuorum(['a', 'x', 'y']), listed.isQuorum(['a', 'c', 'x'])]).toEqual([false, true]);
     expect([listed.isQuorumWithout(['a', 'x', 'y']), listed.isQuorumWithout(['a', 'b'])]).toEqual([true, false]);
   });
 
-  test('of which only the size is known counts anybody, also who has not said a name', () => {
+  test('an electorate with only a size counts any voter, including anonymous ones', () => {
     expect([unlisted.includes('x'), unlisted.isQuorum(['x']), unlisted.isQuorum(['x', 'y'])]).toEqual([
       ...[true, false, true],
     ]);

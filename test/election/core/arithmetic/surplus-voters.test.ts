@@ -1,7 +1,7 @@
-// Rule 3, cluster: the voters that count as alive together, compared with a simple version that remembers everything.
+// Rule 3, cluster: which voters count as concurrently alive, compared with a naive version that keeps all history.
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { RecentVoters } from '../../../../src/election/core/voter-conflicts.js';
+import { RecentVoters } from '../../../../src/election/core/voter-conflicts.ts';
 
 const WINDOW_MS = 1000;
 
@@ -10,7 +10,7 @@ interface Sighting {
   readonly atMs: number;
 }
 
-/** Stretches of time in which a voter was never silent for longer than the window, the last for each voter. */
+/** Each voter's latest period in which it was never silent for longer than the window. */
 function stretches(sightings: readonly Sighting[]): { readonly fromMs: number; readonly toMs: number }[] {
   const last = new Map<string, { fromMs: number; toMs: number }>();
   for (const { voter, atMs } of sightings) {
@@ -21,7 +21,7 @@ function stretches(sightings: readonly Sighting[]): { readonly fromMs: number; r
   return [...last.values()];
 }
 
-/** Tells whether more voters than the size, this one included, were alive at some instant. */
+/** Whether more than `size` voters, including this one, were alive at some instant. */
 function naiveHasSurplus(sightings: readonly Sighting[], size: number, nowMs: number): boolean {
   const recent = stretches(sightings).filter(({ toMs }) => nowMs - toMs <= WINDOW_MS);
   return recent.some(
@@ -35,7 +35,7 @@ const steps = fc.array(fc.record({ voter: fc.constantFrom('a', 'b', 'c', 'd', 'e
 });
 
 describe('RecentVoters', () => {
-  test('sees the surplus voters that counting by hand sees', async () => {
+  test('RecentVoters detects a surplus exactly when the naive version does', async () => {
     await fc.assert(
       fc.property(fc.integer({ min: 1, max: 4 }), steps, (size, moves) => {
         const recent = new RecentVoters('a', size, WINDOW_MS);
@@ -53,7 +53,7 @@ describe('RecentVoters', () => {
     );
   });
 
-  test('a flood of made-up ids does not grow its memory', () => {
+  test('a flood of made-up ids does not grow the list of recent voters without bound', () => {
     const recent = new RecentVoters('a', 3, WINDOW_MS);
     for (let voter = 0; voter < 10_000; voter++) recent.observe(`x${voter}`, 0);
     expect(recent.alive(0)).toHaveLength(14);

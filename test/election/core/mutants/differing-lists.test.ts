@@ -1,11 +1,11 @@
 // Rule 11 among nodes whose voter lists differ. Each story runs with the real elector and with a mutant.
 import { describe, expect, test } from 'vitest';
-import type { Instant } from '../../../../src/base/instants.js';
-import type { HeartbeatResponse } from '../../../../src/base/messages.js';
-import { Elector } from '../../../../src/election/core/elector.js';
-import { SenderCheck } from '../../../../src/election/core/sender-check.js';
-import { Cluster } from '../cluster.js';
-import { electorWith } from './without.js';
+import type { Instant } from '../../../../src/base/instants.ts';
+import type { HeartbeatResponse } from '../../../../src/base/messages.ts';
+import { Elector } from '../../../../src/election/core/elector.ts';
+import { SenderCheck } from '../../../../src/election/core/sender-check.ts';
+import { Cluster } from '../cluster.ts';
+import { electorWith } from './without.ts';
 
 const WithUnlistedTermsIgnored = electorWith({
   senders: (state) =>
@@ -26,7 +26,7 @@ const WithAnyUnlistedTermAdopted = electorWith({
 });
 
 describe.each([true, false])(
-  'one voter grows to three in one step, and is cut off for 3 s (preVote: %s)',
+  'a cluster grows from one voter to three in one step, and the first is cut off for 3 s (preVote: %s)',
   (preVote) => {
     function afterPartition(Kind: typeof Elector): Cluster {
       const nodes = { a: { voters: ['a'] }, b: {}, c: {} };
@@ -35,21 +35,21 @@ describe.each([true, false])(
       return cluster.isolate('a').runTo(7_000).heal().runTo(7_500);
     }
 
-    test('one leader remains half a second after the partition', () => {
+    test('with differing voter lists, one leader remains half a second after a partition heals', () => {
       const cluster = afterPartition(Elector);
       expect(cluster.leaders).toHaveLength(1);
       expect(cluster.runTo(30_000).leaders).toEqual(['a']);
       expect(cluster.elector('b').leader).toBe('a');
     });
 
-    test('mutant: if the terms of unlisted nodes are ignored, two lead for good', () => {
+    test('mutant: if the terms of unlisted nodes are ignored, two leaders remain indefinitely', () => {
       expect(afterPartition(WithUnlistedTermsIgnored).runTo(30_000).leaders).toEqual(['a', 'b']);
     });
   },
 );
 
 describe('a removed voter keeps running without pre-vote, and raises its term during a partition', () => {
-  /** The terms in which the listed voters have a leader, from before the partition until 20 s after it. */
+  /** The number of terms in which the listed voters have a leader, from the end of the partition until 20 s later. */
   function ledTerms(Kind: typeof Elector): number {
     const nodes = { a: {}, b: {}, c: {}, d: { voters: ['a', 'b', 'c', 'd'], draw: 0 } };
     const all = { preVote: false, make: (start) => new Kind(start) };
@@ -63,11 +63,11 @@ describe('a removed voter keeps running without pre-vote, and raises its term du
     return terms.size;
   }
 
-  test('the leader stays', () => {
+  test('a removed voter with a higher term does not depose the leader', () => {
     expect(ledTerms(Elector)).toBe(1);
   });
 
-  test('mutant: if a term counts that nobody leads, the leader is deposed', () => {
+  test('mutant: if any term of an unlisted node is adopted, a removed voter deposes the leader', () => {
     expect(ledTerms(WithAnyUnlistedTermAdopted)).toBeGreaterThan(1);
   });
 });

@@ -1,8 +1,8 @@
-// Rules 6 to 9, 11: each protection of the one leader, taken away. Every harm has its sibling: same story, nothing
-// taken.
+// Rules 6 to 9, 11: the protections that keep a single leader. Each scenario runs with a mutant that lacks one of them,
+// and with the real elector.
 import { describe, expect, test } from 'vitest';
-import { Elector, type ElectorOptions } from '../../../../src/election/core/elector.js';
-import { Cluster, type NodeOptions } from '../cluster.js';
+import { Elector, type ElectorOptions } from '../../../../src/election/core/elector.ts';
+import { Cluster, type NodeOptions } from '../cluster.ts';
 import {
   follower,
   heartbeat,
@@ -15,8 +15,8 @@ import {
   voteGrant,
   voteRefusal,
   voteRequest,
-} from '../electors.js';
-import { firstViolation } from '../world/world.js';
+} from '../electors.ts';
+import { firstViolation } from '../world/world.ts';
 import {
   WithGrantEndedByAnyRejection,
   WithLeaseDuringTransfer,
@@ -37,11 +37,11 @@ import {
   WithVotesForAnyProcess,
   WithVotesNotStoodBy,
   WithVotesTakenForPromises,
-} from './without.js';
+} from './without.ts';
 
 const real: MakeElector = (start: ElectorOptions) => new Elector(start);
 
-/** a, b and c; a leads term 2 when this returns, at 600. */
+/** A cluster of a, b and c at 600, in which a leads term 2. */
 function ledByA(all: NodeOptions, own: Readonly<Record<string, NodeOptions>> = {}): Cluster {
   const nodes = { a: { ...own['a'] }, b: { ...own['b'] }, c: { ...own['c'] } };
   const cluster = new Cluster({ nodes, all }).startAll().runTo(600);
@@ -49,27 +49,27 @@ function ledByA(all: NodeOptions, own: Readonly<Record<string, NodeOptions>> = {
   return cluster;
 }
 
-describe('no lease (rule 8; nats-io/graft)', () => {
-  /** a is cut off while the others are not. */
+describe('the lease (rule 8; nats-io/graft)', () => {
+  /** a is cut off, and the others stay connected. */
   function cutOffLeader(make: MakeElector): readonly string[] {
     return ledByA({ make }).isolate('a').runTo(20_000).leaders;
   }
 
-  test('a cut-off leader leads for as long as the cut lasts, beside the next', () => {
+  test('mutant: without a lease, an isolated leader keeps leading alongside its successor', () => {
     expect(cutOffLeader((start) => new WithoutLease(start))).toEqual(['a', 'b']);
   });
 
-  test('with one it has stopped', () => {
+  test('with a lease, an isolated leader steps down and only its successor leads', () => {
     expect(cutOffLeader(real)).toEqual(['b']);
   });
 });
 
-describe('votes that promise (rule 8)', () => {
+describe('votes that grant a lease (rule 8)', () => {
   /**
-   * c was cut off for long and asks and asks. a steps down, b leads by a's vote, and is cut off before anybody hears
-   * its heartbeat; then c is back.
+   * c has long been cut off, and keeps sending pre-votes. a steps down, and b leads on a's vote. b is cut off before
+   * anybody receives its heartbeat, and c reconnects.
    */
-  function heirOutOfSight({ a = real, b = real }: Readonly<Record<string, MakeElector>>): Cluster {
+  function isolatedSuccessor({ a = real, b = real }: Readonly<Record<string, MakeElector>>): Cluster {
     const cluster = ledByA({}, { a: { make: a }, b: { make: b } })
       .isolate('c')
       .runTo(3000);
@@ -77,58 +77,58 @@ describe('votes that promise (rule 8)', () => {
     return cluster.heal().isolate('b').runTo(3400);
   }
 
-  test('and are not kept elect another one within the lease that they were', () => {
-    const cluster = heirOutOfSight({ a: (start) => new WithVotesNotStoodBy(start) });
+  test("mutant: a voter that does not honor its vote's lease grant elects a second leader within that lease", () => {
+    const cluster = isolatedSuccessor({ a: (start) => new WithVotesNotStoodBy(start) });
     expect(cluster.overlaps).toContainEqual(expect.stringContaining('b and c'));
   });
 
-  test('are not counted from a voter that does not say so: it would elect another one', () => {
-    const cluster = heirOutOfSight({
+  test('mutant: if a vote without a lease grant counts as one, its voter elects a second leader', () => {
+    const cluster = isolatedSuccessor({
       a: (start) => new WithoutVotesThatPromise(start),
       b: (start) => new WithVotesTakenForPromises(start),
     });
     expect(cluster.overlaps).toContainEqual(expect.stringContaining('b and c'));
   });
 
-  test('go to one process of a candidate: another one, whose disk was lost, would lead the same term again', () => {
-    const askedByTwo = (make: MakeElector) => {
+  test('a vote is granted to one incarnation only; the mutant lets a second one win the same term', () => {
+    const responseToSecondIncarnation = (make: MakeElector) => {
       const voter = started({ make }).at(500);
       const request = { term: 5, candidate: 'b', standBy: true };
       voter.hears(voteRequest(request));
       return voter.at(1000).hears(voteRequest({ ...request, incarnation: 2002 }));
     };
-    expect(askedByTwo((start) => new WithVotesForAnyProcess(start))).toEqual([
+    expect(responseToSecondIncarnation((start) => new WithVotesForAnyProcess(start))).toEqual([
       send('b', voteGrant({ term: 5, voter: 'a', standsBy: true })),
     ]);
-    expect(askedByTwo(real)).toEqual([send('b', voteRefusal({ term: 5, voter: 'a' }))]);
+    expect(responseToSecondIncarnation(real)).toEqual([send('b', voteRefusal({ term: 5, voter: 'a' }))]);
   });
 
-  test('and are kept elect nobody else meanwhile, and those that do not promise make no leader', () => {
-    expect(heirOutOfSight({}).overlaps).toEqual([]);
-    expect(heirOutOfSight({}).leaders).toEqual(['b']);
-    const plain = heirOutOfSight({ a: (start) => new WithoutVotesThatPromise(start) });
+  test("a vote's lease grant blocks other candidates, and a vote without a grant starts no lease", () => {
+    expect(isolatedSuccessor({}).overlaps).toEqual([]);
+    expect(isolatedSuccessor({}).leaders).toEqual(['b']);
+    const plain = isolatedSuccessor({ a: (start) => new WithoutVotesThatPromise(start) });
     expect([plain.overlaps, plain.leaders]).toEqual([[], ['c']]);
   });
 });
 
-describe('no stickiness (rule 7)', () => {
-  /** c cannot hear a, but b can hear both. */
-  function halfDeafFollower(make: MakeElector): Cluster {
+describe('stickiness (rule 7)', () => {
+  /** The link between a and c is cut, and b reaches both. */
+  function partialPartition(make: MakeElector): Cluster {
     return ledByA({ make }).cutOneWay('a', 'c').cutOneWay('c', 'a').runTo(3000);
   }
 
-  test('the voter in the middle elects a second leader within the lease of the first', () => {
-    expect(halfDeafFollower((start) => new WithoutStickiness(start)).overlaps).toContainEqual(
+  test('mutant: without stickiness, a voter that reaches both sides elects a second leader within the lease', () => {
+    expect(partialPartition((start) => new WithoutStickiness(start)).overlaps).toContainEqual(
       expect.stringContaining('a and c'),
     );
   });
 
-  test('with it the first stays, undisturbed', () => {
-    const cluster = halfDeafFollower(real);
+  test('with stickiness, a follower that is cut off from the leader cannot depose it', () => {
+    const cluster = partialPartition(real);
     expect([cluster.overlaps, cluster.leaders, cluster.elector('a').term]).toEqual([[], ['a'], 2]);
   });
 
-  test('a world without it breaks within 10 seeds, one with it does not', () => {
+  test('mutant: without stickiness, a world has two leaders within 10 seeds; real electors do not', () => {
     expect(firstViolation(10, { makeElector: (start) => new WithoutStickiness(start) }, 10)?.violation).toMatch(
       /one leader at any instant/,
     );
@@ -136,9 +136,9 @@ describe('no stickiness (rule 7)', () => {
   });
 });
 
-describe('stickiness that takes over the term (rule 7)', () => {
-  /** c, which does not ask before it campaigns, cannot hear a; b can hear both. */
-  function stubbornAsker(make: MakeElector): readonly string[] {
+describe('the term of a rejected candidate (rule 7)', () => {
+  /** Pre-vote is off. The link between a and c is cut, and b reaches both. Returns a's losses of leadership. */
+  function leadershipLosses(make: MakeElector): readonly string[] {
     const cluster = ledByA({ make, preVote: false }).cut('a', 'c');
     cluster.transcript.take();
     cluster.runTo(10_000);
@@ -148,35 +148,39 @@ describe('stickiness that takes over the term (rule 7)', () => {
       .filter((line) => / a: LEADER -> /.test(line));
   }
 
-  test('the leader is dethroned through the voter that refused', () => {
-    expect(stubbornAsker((start) => new WithStickinessThatTakesTerms(start))[0]).toContain('newerTerm');
+  test('mutant: a voter that adopts the term of a rejected candidate deposes the leader', () => {
+    expect(leadershipLosses((start) => new WithStickinessThatTakesTerms(start))[0]).toContain('newerTerm');
   });
 
-  test('with refusals that leave the term alone it leads on', () => {
-    expect(stubbornAsker(real)).toEqual([]);
+  test('a voter that rejects a candidate without adopting its term does not depose the leader', () => {
+    expect(leadershipLosses(real)).toEqual([]);
   });
 });
 
-describe('stickiness that is forgotten with the term (rule 7)', () => {
-  /** b has promised its leader to wait until 1000, hears that there is a term 8, and is asked for a vote in term 9. */
-  function votesWithinPromise(make: MakeElector): boolean {
+describe('stickiness across terms (rule 7)', () => {
+  /**
+   * The voter has granted its leader a lease until 1000. It learns of term 8, and receives a vote request for term 9.
+   */
+  function votesDuringGrant(make: MakeElector): boolean {
     const voter = follower({ make });
     voter.at(600).hears(preVoteRefusal({ term: 8, voter: 'c' }));
     const effects = voter.hears(voteRequest({ term: 9, candidate: 'c' }));
     return effects.some((effect) => effect.kind === 'persist' && effect.votedFor === 'c');
   }
 
-  test('a vote is given while the lease that rests on the promise holds', () => {
-    expect(votesWithinPromise((start) => new WithStickinessOfOneTerm(start))).toBe(true);
+  test('mutant: if a newer term ends the lease grant, a voter votes while the lease still holds', () => {
+    expect(votesDuringGrant((start) => new WithStickinessOfOneTerm(start))).toBe(true);
   });
 
-  test('one that outlives the term is kept', () => {
-    expect(votesWithinPromise(real)).toBe(false);
+  test('a voter honors its lease grant after it enters a newer term', () => {
+    expect(votesDuringGrant(real)).toBe(false);
   });
 });
 
-describe('no wait after a restart (rule 7; TiKV 15035)', () => {
-  /** b answers a, dies, and is back at once. c has not heard a for long, and asks b for its vote. */
+describe('the wait after a restart (rule 7; TiKV 15035)', () => {
+  /**
+   * b acknowledges a's heartbeat, crashes and restarts at once. c has long been cut off from a, and requests b's vote.
+   */
   function restartedVoter(make: MakeElector): Cluster {
     let starts = 0;
     const restarted: MakeElector = (start) => (starts++ === 0 ? real(start) : make(start));
@@ -187,20 +191,20 @@ describe('no wait after a restart (rule 7; TiKV 15035)', () => {
     return cluster.kill('b').cut('a', 'b').start('b').runTo(4000);
   }
 
-  test('a voter that has forgotten its promise helps a second leader into the lease of the first', () => {
+  test('mutant: without the startup wait, a restarted voter elects a second leader within the lease', () => {
     expect(restartedVoter((start) => new WithoutStartWait(start)).overlaps).toContainEqual(
       expect.stringContaining('a and c'),
     );
   });
 
-  test('one that waits helps it when that lease is over', () => {
+  test('with the startup wait, a restarted voter causes no overlap of leaders', () => {
     const cluster = restartedVoter(real);
     expect([cluster.overlaps, cluster.leaders.length]).toEqual([[], 1]);
   });
 });
 
-/** b's answers to a come to take 340 ms, and are all that a gets; then b hears no more of a. */
-function slowAnswers(make: MakeElector): Cluster {
+/** a receives responses only from b, and their latency grows to 340 ms. Then a's heartbeats stop reaching b. */
+function slowResponses(make: MakeElector): Cluster {
   const cluster = ledByA({}, { a: { make } }).cut('a', 'c');
   for (const [index, delayMs] of [100, 200, 300, 340].entries())
     cluster.delay('b', 'a', delayMs).runTo(800 + 200 * index);
@@ -208,41 +212,41 @@ function slowAnswers(make: MakeElector): Cluster {
   return cluster.cutOneWay('a', 'b').runTo(4000);
 }
 
-describe('a lease that is counted from when the answer came (rule 8; hashicorp/raft)', () => {
-  test('outlasts the promise that it rests on', () => {
-    expect(slowAnswers((start) => new WithLeaseFromReceipt(start)).overlaps).not.toEqual([]);
+describe('the start of a lease (rule 8; hashicorp/raft)', () => {
+  test("mutant: a lease counted from the response's arrival outlasts its grant, and two leaders overlap", () => {
+    expect(slowResponses((start) => new WithLeaseFromReceipt(start)).overlaps).not.toEqual([]);
   });
 
-  test('counted from when the heartbeat was sent, it does not', () => {
-    expect(slowAnswers(real).overlaps).toEqual([]);
-  });
-});
-
-describe('answers to old rounds that count as new (rule 8)', () => {
-  test('prolong the lease beyond the promise', () => {
-    expect(slowAnswers((start) => new WithStaleRoundsCounted(start)).overlaps).not.toEqual([]);
-  });
-
-  test('that count for their own round do not', () => {
-    expect(slowAnswers(real).overlaps).toEqual([]);
+  test('a lease counted from the sending of the heartbeat causes no overlap when responses are slow', () => {
+    expect(slowResponses(real).overlaps).toEqual([]);
   });
 });
 
-describe('wall time that is ignored (rule 8; golang 24595, TiKV 964)', () => {
-  /** The machine sleeps for a minute, in which its monotonic clock stands still. */
+describe('responses to old heartbeat rounds (rule 8)', () => {
+  test('mutant: if responses to old rounds count as new, the lease outlasts its grant, and two leaders overlap', () => {
+    expect(slowResponses((start) => new WithStaleRoundsCounted(start)).overlaps).not.toEqual([]);
+  });
+
+  test('a slow response counts only for its own round, so leaders do not overlap', () => {
+    expect(slowResponses(real).overlaps).toEqual([]);
+  });
+});
+
+describe('wall time and the lease (rule 8; golang 24595, TiKV 964)', () => {
+  /** The machine sleeps for a minute, during which its monotonic clock stops. */
   function afterSleep(make: MakeElector): boolean {
     return leader({ make }).at(600).suspended(60_000).isLeader;
   }
 
-  test('a leader wakes up in a lease that is long over', () => {
+  test('mutant: if wall time is ignored, a leader still leads after sleeping for a minute', () => {
     expect(afterSleep((start) => new WithoutWallClock(start))).toBe(true);
   });
 
-  test('by wall time it has ended', () => {
+  test('wall time ends the lease of a leader that has slept for a minute', () => {
     expect(afterSleep(real)).toBe(false);
   });
 
-  test('a world that ignores it breaks within 20 seeds, one that does not does not', () => {
+  test('mutant: if wall time is ignored, a world has two leaders within 20 seeds; real electors do not', () => {
     expect(firstViolation(20, { makeElector: (start) => new WithoutWallClock(start) })?.violation).toMatch(
       /one leader at any instant/,
     );
@@ -250,26 +254,26 @@ describe('wall time that is ignored (rule 8; golang 24595, TiKV 964)', () => {
   });
 });
 
-describe('a lease that is kept during a transfer (rule 9)', () => {
+describe('the lease during a transfer (rule 9)', () => {
   function handedOver(make: MakeElector): Cluster {
     return ledByA({ make }).command('a', { kind: 'stepDown' }).runTo(2000);
   }
 
-  test('the heir leads beside the outgoing leader', () => {
+  test('mutant: if the lease is kept during a transfer, the successor leads alongside the old leader', () => {
     expect(handedOver((start) => new WithLeaseDuringTransfer(start)).overlaps).toContainEqual(
       expect.stringContaining('a and b'),
     );
   });
 
-  test('dropped first, there is never more than one', () => {
+  test('a leader drops its lease before a transfer, so it never overlaps with its successor', () => {
     const cluster = handedOver(real);
     expect([cluster.overlaps, cluster.leaders]).toEqual([[], ['b']]);
   });
 });
 
-describe('a lease that is taken up again after TimeoutNow (rule 9; etcd 12704)', () => {
-  /** Answers to its last heartbeats come in after it has handed over. */
-  function lateAnswer(make: MakeElector): boolean {
+describe('the lease after TimeoutNow (rule 9; etcd 12704)', () => {
+  /** A response to the leader's last heartbeat arrives after it has stepped down. */
+  function leadsAfterLateResponse(make: MakeElector): boolean {
     const former = leader({ make });
     former.hears(heartbeatResponse({ term: 5, voter: 'c', round: 1 }));
     former.wakesUntil(600);
@@ -278,38 +282,38 @@ describe('a lease that is taken up again after TimeoutNow (rule 9; etcd 12704)',
     return former.isLeader;
   }
 
-  test('it leads again, while the heir campaigns in its name', () => {
-    expect(lateAnswer((start) => new WithLeaseResumed(start))).toBe(true);
+  test('mutant: if a late response resumes the lease, the old leader leads again after TimeoutNow', () => {
+    expect(leadsAfterLateResponse((start) => new WithLeaseResumed(start))).toBe(true);
   });
 
-  test('never again in that term', () => {
-    expect(lateAnswer(real)).toBe(false);
+  test('a late heartbeat response does not restore leadership after TimeoutNow', () => {
+    expect(leadsAfterLateResponse(real)).toBe(false);
   });
 });
 
-describe('a transfer flag that outlives its campaign (rule 9)', () => {
+describe('the transfer flag (rule 9)', () => {
   /**
-   * a hands over to b, which is cut off just then: its campaign fails and c leads. Back, with c still out of its
-   * reach, b campaigns again; a has promised to stand by c.
+   * a transfers leadership to b, which is cut off just then, so its campaign fails and c leads. b reconnects to a but
+   * not to c, and campaigns again. a has granted c a lease.
    */
-  function failedHeir(make: MakeElector): Cluster {
+  function failedSuccessor(make: MakeElector): Cluster {
     const cluster = ledByA({ preVote: false, make }).command('a', { kind: 'transfer', to: undefined });
     return cluster.isolate('b').runTo(2500).heal().cut('b', 'c').runTo(6000);
   }
 
-  test('gets b a vote that was promised to be given to nobody', () => {
-    expect(failedHeir((start) => new WithTransferFlagKept(start)).overlaps).toContainEqual(
+  test('mutant: if the transfer flag outlives its campaign, a later one bypasses a lease grant, and two lead', () => {
+    expect(failedSuccessor((start) => new WithTransferFlagKept(start)).overlaps).toContainEqual(
       expect.stringContaining('b and c'),
     );
   });
 
-  test('that dies with it gets b a refusal', () => {
-    const cluster = failedHeir(real);
+  test('the transfer flag ends with its campaign, so a failed successor cannot depose the next leader', () => {
+    const cluster = failedSuccessor(real);
     expect([cluster.overlaps, cluster.leaders]).toEqual([[], ['c']]);
   });
 });
 
-describe('no pre-vote (rule 6, diss. 9.6; nats-io/graft)', () => {
+describe('pre-vote (rule 6, diss. 9.6; nats-io/graft)', () => {
   /** c is cut off for five seconds and comes back. */
   function returningNode(preVote: boolean): { readonly term: number; readonly leaders: readonly string[] } {
     const cluster = ledByA({ preVote }).isolate('c').runTo(5600);
@@ -318,36 +322,36 @@ describe('no pre-vote (rule 6, diss. 9.6; nats-io/graft)', () => {
     return { term, leaders: cluster.leaders };
   }
 
-  test('a node that was cut off comes back terms ahead and dethrones the leader', () => {
+  test('without pre-vote, an isolated node returns several terms ahead and deposes the leader', () => {
     const { term, leaders } = returningNode(false);
     expect(term).toBeGreaterThan(6);
     expect(leaders).toEqual(['c']);
   });
 
-  test('with it the term stays and the leader leads on', () => {
+  test('with pre-vote, an isolated node keeps its term and does not depose the leader', () => {
     expect(returningNode(true)).toEqual({ term: 2, leaders: ['a'] });
   });
 });
 
-describe('refusals that teach nothing (rule 6; etcd 8243, 8501, openraft 1796)', () => {
-  /** The only node that may lead is behind its voters' term. */
+describe('the term in a pre-vote rejection (rule 6; etcd 8243, 8501, openraft 1796)', () => {
+  /** The only node that may lead has a lower term than its voters. */
   function behind(make: MakeElector): readonly string[] {
     const nodes = { a: { term: 5 }, b: { term: 9, priority: 0 }, c: { term: 9, priority: 0 } };
     return new Cluster({ nodes, all: { make } }).startAll().runTo(30_000).leaders;
   }
 
-  test('leave the cluster without a leader for ever', () => {
+  test('mutant: if a pre-candidate ignores the term of a rejection, the cluster never elects a leader', () => {
     expect(behind((start) => new WithoutLearningFromRefusals(start))).toEqual([]);
   });
 
-  test('that carry the term end it at once', () => {
+  test('a pre-candidate that is behind adopts the term of a rejection, and is elected', () => {
     expect(behind(real)).toEqual(['a']);
   });
 });
 
-describe('stale leaders that are told nothing (rule 11)', () => {
+describe('responses to a stale leader (rule 11)', () => {
   /**
-   * Long after a cut, how does a, which never lost its lease by the clock, learn of b? Here there is no lease at all.
+   * a has no lease that could expire. After a long partition, only a response to its heartbeat can tell it of b's term.
    */
   function returningLeader(make: MakeElector): readonly string[] {
     const nodes = { a: {}, b: {}, c: {} };
@@ -355,41 +359,41 @@ describe('stale leaders that are told nothing (rule 11)', () => {
     return cluster.isolate('a').runTo(3000).heal().cutOneWay('b', 'a').runTo(5000).leaders;
   }
 
-  test('lead on in their old term', () => {
+  test('mutant: if stale heartbeats get no response, a stale leader keeps leading its old term', () => {
     expect(returningLeader((start) => new WithoutTellingStaleLeaders(start))).toEqual(['a', 'b']);
   });
 
-  test('that are told stop', () => {
+  test('a stale leader steps down when a heartbeat response carries a newer term', () => {
     expect(returningLeader(real)).toEqual(['b']);
   });
 });
 
-describe('news to a stale leader that looks like an answer (rules 8, 11)', () => {
+describe('the round in a response to a stale heartbeat (rules 8, 11)', () => {
   /**
-   * a led term 3 and leads term 5. Its round 5 of term 3 reaches b seconds late; its round 5 of term 5 never does. Does
-   * it go on leading by a promise that b did not give?
+   * a led term 3, and leads term 5. Its round 5 of term 3 reaches b seconds late, and its round 5 of term 5 never does.
+   * Returns whether a keeps leading on a lease that b did not grant.
    */
   function leadsByOldHeartbeat(make: MakeElector): boolean {
-    const chief = leader();
-    chief.wakesUntil(900);
+    const a = leader();
+    a.wakesUntil(900);
     const voter = follower({ id: 'b', leader: 'a', make });
     for (const effect of voter.hears(heartbeat({ term: 3, leader: 'a', round: 5 }))) {
-      if (effect.kind === 'send') chief.hears(effect.message);
+      if (effect.kind === 'send') a.hears(effect.message);
     }
-    chief.wakesUntil(1000);
-    return chief.isLeader;
+    a.wakesUntil(1000);
+    return a.isLeader;
   }
 
-  test('is taken for a promise', () => {
+  test("mutant: if the response to a stale heartbeat carries its round, it extends the newer term's lease", () => {
     expect(leadsByOldHeartbeat((start) => new WithRoundInNews(start))).toBe(true);
   });
 
-  test('that carries no round is not', () => {
+  test('the response to a stale heartbeat carries no round, so it extends no lease', () => {
     expect(leadsByOldHeartbeat(real)).toBe(false);
   });
 });
 
-/** The elector under test for the followers b and c; a is one that no lease ends, so that only the news can. */
+/** Uses `make` for the followers b and c. a gets an endless lease, so that only a newer term can depose it. */
 function withoutLease(start: ElectorOptions, make: MakeElector): Elector {
   return start.settings.id === 'a' ? new WithoutLease(start) : make(start);
 }
@@ -408,11 +412,11 @@ describe("a rejected transfer ends only the grants up to the outgoing leader's t
     return cluster.heal().isolate('b').runTo(3400);
   }
 
-  test('mutant: ending the grant to the target elects a second leader within its lease', () => {
+  test('mutant: if a rejection ends the grant to the transfer target, a second node leads within its lease', () => {
     expect(rejectedAfterTheVote((start) => new WithGrantEndedByAnyRejection(start)).leaders).toHaveLength(2);
   });
 
-  test('with that grant kept, only the target leads', () => {
+  test('a voter keeps its grant to the transfer target when it rejects a repeated request, so one node leads', () => {
     expect(rejectedAfterTheVote(real)).toMatchObject({ leaders: ['b'], overlaps: [] });
   });
 });

@@ -1,10 +1,10 @@
-/** A voter whose disk was replaced has lost a vote and a term, and knows it (rules 7, 8). */
+/** A voter whose disk was replaced has lost its term and vote, and knows that its vote file is new (rules 7, 8). */
 import { describe, expect, test } from 'vitest';
-import type { Message, MessageKind } from '../../../../src/base/messages.js';
-import { CandidateRole } from '../../../../src/election/core/candidate-role.js';
-import type { Effect } from '../../../../src/election/core/effects.js';
-import { Elector } from '../../../../src/election/core/elector.js';
-import { VoterState } from '../../../../src/election/core/voter-state.js';
+import type { Message, MessageKind } from '../../../../src/base/messages.ts';
+import { CandidateRole } from '../../../../src/election/core/candidate-role.ts';
+import type { Effect } from '../../../../src/election/core/effects.ts';
+import { Elector } from '../../../../src/election/core/elector.ts';
+import { VoterState } from '../../../../src/election/core/voter-state.ts';
 import {
   elected,
   heartbeat,
@@ -18,13 +18,13 @@ import {
   started,
   voteGrant,
   voteRequest,
-} from '../electors.js';
-import { electorWith, WithLeaseBegunByNewLogs, WithVotesForALedTerm } from './without.js';
+} from '../electors.ts';
+import { electorWith, WithLeaseBegunByNewLogs, WithVotesForALedTerm } from './without.ts';
 
 const real: MakeElector = (start) => new Elector(start);
 
-/** Answers heartbeats from the first, as though its log were an old one. */
-const PromisingTooSoon = electorWith({
+/** Acknowledges heartbeats from the start, as if its vote file were not new. */
+const GrantingTooSoon = electorWith({
   voterState: (settings, recovered) =>
     new (class extends VoterState {
       override mayGrantLease(): boolean {
@@ -33,8 +33,8 @@ const PromisingTooSoon = electorWith({
     })(settings, recovered),
 });
 
-/** Stands for as long as the paper lets it: a whole election timeout by its own clock. */
-const StandingTooLong = electorWith({
+/** Campaigns for as long as the Raft paper allows: a whole election timeout by its own clock. */
+const CampaigningTooLong = electorWith({
   candidate: (state, leader) =>
     new (class extends CandidateRole {
       override candidacyMs(): number {
@@ -43,7 +43,7 @@ const StandingTooLong = electorWith({
     })(state, leader),
 });
 
-function said<Kind extends MessageKind>(effects: readonly Effect[], kind: Kind): Extract<Message, { kind: Kind }>[] {
+function sent<Kind extends MessageKind>(effects: readonly Effect[], kind: Kind): Extract<Message, { kind: Kind }>[] {
   return effects
     .flatMap((effect) => (effect.kind === 'broadcast' || effect.kind === 'send' ? [effect.message] : []))
     .filter((message): message is Extract<Message, { kind: Kind }> => message.kind === kind);
@@ -55,10 +55,10 @@ function only<T>(all: readonly T[]): T {
   return first;
 }
 
-describe('an answer to a heartbeat while the log is new (rules 7, 8)', () => {
+describe('heartbeat responses while the vote file is new (rules 7, 8)', () => {
   /**
-   * a and c never hear each other. a has won term 5 with b's vote and waits for its first lease; c wins term 6 with
-   * b's vote and has its lease from b. Then b's disk is replaced, and the next heartbeat of a reaches it.
+   * a and c cannot reach each other. a has won term 5 with b's vote, and waits for its first lease. c wins term 6 with
+   * b's vote, and gets a lease from b. Then b's disk is replaced, and a's next heartbeat reaches it.
    */
   function leadersAtOneInstant(make: MakeElector): string[] {
     const a = elected();
@@ -67,57 +67,57 @@ describe('an answer to a heartbeat while the log is new (rules 7, 8)', () => {
     const c = started({ id: 'c' });
     c.wakesUntil(510);
     c.hears(preVoteRefusal({ term: 5, voter: 'b', round: 1 }));
-    const question = said(c.wakesUntil(560), 'preVoteRequest').at(-1);
-    if (question === undefined) throw new Error('c asks nothing');
+    const preVote = sent(c.wakesUntil(560), 'preVoteRequest').at(-1);
+    if (preVote === undefined) throw new Error('c asks nothing');
     b.at(560);
-    const request = only(said(c.hears(only(said(b.hears(question), 'voteResponse'))), 'voteRequest'));
-    const heartbeat = only(said(c.hears(only(said(b.hears(request), 'voteResponse'))), 'heartbeat'));
-    c.hears(only(said(b.hears(heartbeat), 'heartbeatResponse')));
+    const request = only(sent(c.hears(only(sent(b.hears(preVote), 'voteResponse'))), 'voteRequest'));
+    const heartbeat = only(sent(c.hears(only(sent(b.hears(request), 'voteResponse'))), 'heartbeat'));
+    c.hears(only(sent(b.hears(heartbeat), 'heartbeatResponse')));
 
     const replaced = new Subject({ id: 'b', term: 0, isNew: true, incarnation: 77, make });
     replaced.at(580).start();
-    const older = said(a.wakesUntil(600), 'heartbeat').at(-1);
+    const older = sent(a.wakesUntil(600), 'heartbeat').at(-1);
     if (older === undefined) throw new Error('a is silent');
-    for (const answer of said(replaced.at(601).hears(older), 'heartbeatResponse')) a.at(602).hears(answer);
+    for (const response of sent(replaced.at(601).hears(older), 'heartbeatResponse')) a.at(602).hears(response);
     return [a.at(602).isLeader ? 'a' : '', c.at(602).isLeader ? 'c' : ''].filter((name) => name !== '');
   }
 
-  test('gives an older leader a lease within the lease of the newer one', () => {
-    expect(leadersAtOneInstant((start) => new PromisingTooSoon(start))).toEqual(['a', 'c']);
+  test('mutant: a voter that responds despite a new vote file lets an older leader overlap with a newer one', () => {
+    expect(leadersAtOneInstant((start) => new GrantingTooSoon(start))).toEqual(['a', 'c']);
   });
 
-  test('is not given, and one leads', () => {
+  test('a voter with a new vote file grants no lease to an older leader, so only the newer one leads', () => {
     expect(leadersAtOneInstant(real)).toEqual(['c']);
   });
 });
 
-describe('a leader that has lost its log, and a voter that has heard it (rule 7)', () => {
+describe('a leader that has lost its vote file, and a voter that followed it (rule 7)', () => {
   /**
-   * a follows b in term 5. b's disk is replaced, and once it may it asks for a vote in term 5, which a gave it before.
+   * a follows b in term 5. b's disk is replaced. After its startup wait, b requests a vote in term 5, in which a has
+   * already voted for it.
    */
   function votesAgain(make: MakeElector): boolean {
     const a = started({ term: 5, votedFor: 'b', make });
     a.at(600).hears(heartbeat({ term: 5, leader: 'b', round: 40 }));
-    const answers = said(a.at(2000).hears(voteRequest({ term: 5, candidate: 'b', incarnation: 77 })), 'voteResponse');
-    const granted = only(answers).granted;
-    // b would count its rounds from 1 again: what it says now is older than what a has heard.
-    if (granted) expect(said(a.hears(heartbeat({ term: 5, leader: 'b', round: 1 })), 'heartbeatResponse')).toEqual([]);
+    const responses = sent(a.at(2000).hears(voteRequest({ term: 5, candidate: 'b', incarnation: 77 })), 'voteResponse');
+    const granted = only(responses).granted;
+    // b would number its rounds from 1 again, so a ignores its heartbeats as stale.
+    if (granted) expect(sent(a.hears(heartbeat({ term: 5, leader: 'b', round: 1 })), 'heartbeatResponse')).toEqual([]);
     return granted;
   }
 
-  test('is voted into its own term again, and never gets a lease there', () => {
+  test('mutant: if a term with a known leader allows votes, that leader gets a vote again but no lease', () => {
     expect(votesAgain((start) => new WithVotesForALedTerm(start))).toBe(true);
   });
 
-  test('is refused, and leads the next one', () => {
+  test('a leader that has lost its vote file gets no vote in the term that it led', () => {
     expect(votesAgain(real)).toBe(false);
   });
 });
 
-describe('a vote that was lost with its log, and a voter that was away (rule 7)', () => {
+describe('a vote that was lost with its file, and a candidate that was cut off (rule 7)', () => {
   /**
-   * b leads term 5 by the vote of c. Then c's disk is replaced, and a, which was cut off meanwhile, asks c for its
-   * vote.
+   * b leads term 5 on c's vote. Then c's disk is replaced, and a, which was cut off meanwhile, requests c's vote.
    * @returns the term in which a is elected.
    */
   function termOfSecondLeader(firstTerm: number): number {
@@ -126,28 +126,28 @@ describe('a vote that was lost with its log, and a voter that was away (rule 7)'
     c.wakesUntil(1000);
     let effects: readonly Effect[] = a.wakesUntil(1000);
     for (let messages = 0; messages < 20; messages++) {
-      const elected = said(effects, 'heartbeat').at(0);
+      const elected = sent(effects, 'heartbeat').at(0);
       if (elected !== undefined) return elected.term;
-      const request = said(effects, 'voteRequest').at(-1) ?? said(effects, 'preVoteRequest').at(-1);
+      const request = sent(effects, 'voteRequest').at(-1) ?? sent(effects, 'preVoteRequest').at(-1);
       if (request === undefined) effects = a.wakesUntil(a.instant.nowMs + 30);
-      else effects = a.hears(only(said(c.at(a.instant.nowMs).hears(request), 'voteResponse')));
+      else effects = a.hears(only(sent(c.at(a.instant.nowMs).hears(request), 'voteResponse')));
     }
     throw new Error('a is not elected');
   }
 
-  test('is given again where that voter takes any term: term 5 has a second leader', () => {
+  test('mutant: if a voter with a new vote file votes in any term, term 5 gets a second leader', () => {
     expect(termOfSecondLeader(1)).toBe(5);
   });
 
-  test('is not given again: the next leader has a term above all that the lost log can have known', () => {
+  test('a voter with a new vote file makes the candidate skip to firstTerm, above all lost terms', () => {
     expect(termOfSecondLeader(900)).toBe(900);
   });
 });
 
-describe('a candidacy, and the wait of a voter that has lost its vote for another (rule 7)', () => {
+describe('the length of a candidacy, and the wait of a voter that has lost its vote (rule 7)', () => {
   /**
-   * a has voted for b in term 5, which b leads, and loses its disk at once. c, cut off from b, has stood for term 5
-   * since that instant. c's clock is 5 % slow and a's 5 % fast; c asks a as late as it can.
+   * a has voted for b, which leads term 5, and loses its disk at once. c is cut off from b, and has campaigned for term
+   * 5 since that instant. c's clock is 5% slow and a's is 5% fast. c requests a's vote as late as it can.
    */
   function stateOfSecondCandidate(make: MakeElector): string {
     let draw = 0;
@@ -158,63 +158,63 @@ describe('a candidacy, and the wait of a voter that has lost its vote for anothe
     const a = started({ term: 0, isNew: true });
     const trueMs = 960;
     c.wakesUntil(beganMs + trueMs * 0.95);
-    const answer = only(
-      said(a.at(trueMs * 1.05).hears(voteRequest({ term: 5, candidate: 'c', round: 2 })), 'voteResponse'),
+    const response = only(
+      sent(a.at(trueMs * 1.05).hears(voteRequest({ term: 5, candidate: 'c', round: 2 })), 'voteResponse'),
     );
-    c.at(beganMs + (trueMs + 1) * 0.95).hears(answer);
+    c.at(beganMs + (trueMs + 1) * 0.95).hears(response);
     c.hears(heartbeatResponse({ term: 5, voter: 'a', round: 1 }));
     return c.elector.state;
   }
 
-  test('that is not cut by the drift of the clocks outlasts it: a second leader of the term', () => {
-    expect(stateOfSecondCandidate((start) => new StandingTooLong(start))).toBe('LEADER');
+  test("mutant: a candidacy that ignores clock drift outlasts the voter's wait, and the term gets two leaders", () => {
+    expect(stateOfSecondCandidate((start) => new CampaigningTooLong(start))).toBe('LEADER');
   });
 
-  test('that is cut ends before it', () => {
+  test('a candidacy that is shortened for clock drift ends before a voter that lost its vote can vote again', () => {
     expect(stateOfSecondCandidate(real)).toBe('PRE_CANDIDATE');
   });
 
-  test('a grant that comes after the end does not count, though the event loop was blocked and no timer came yet', () => {
+  test('a vote that arrives after the candidacy has expired does not count, even if no timer has fired yet', () => {
     const candidate = preCandidate();
     candidate.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }));
     expect(candidate.at(9000).hears(voteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
     expect(candidate.elector.state).toBe('CANDIDATE');
   });
 
-  test('nor does one that comes after the machine was asleep, by wall time', () => {
+  test('a vote does not count if the candidacy expired by wall time while the machine slept', () => {
     const candidate = preCandidate();
     candidate.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }));
     expect(candidate.suspended(60_000).hears(voteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
   });
 });
 
-describe('an answer to a heartbeat in a term of a lost log, after the wait (rule 7)', () => {
-  /** The answer of b to a heartbeat of a in term 5. b has lost a log, which may have had any term below 90. */
-  function answerTo(round: number): Message {
+describe('heartbeat responses in a term below firstTerm, after the startup wait (rule 7)', () => {
+  /** b's response to a's heartbeat in term 5. b has lost a vote file, which may have held any term below 90. */
+  function responseTo(round: number): Message {
     const b = started({ id: 'b', isNew: true, term: 0, firstTerm: 90 });
     b.wakesUntil(1000);
-    return only(said(b.hears(heartbeat({ term: 5, leader: 'a', round })), 'heartbeatResponse'));
+    return only(sent(b.hears(heartbeat({ term: 5, leader: 'a', round })), 'heartbeatResponse'));
   }
 
   /** a wins term 5, and its machine sleeps before it has a lease. Meanwhile b and c can lead any number of terms. */
   function leadsAfterSleep(make: MakeElector): boolean {
     const a = elected({ make }).suspended(60_000);
-    a.hears(answerTo(only(said(a.wakesUntil(600), 'heartbeat')).round));
+    a.hears(responseTo(only(sent(a.wakesUntil(600), 'heartbeat')).round));
     return a.isLeader;
   }
 
-  test('that begins a lease lets a node lead with a token that is a minute old', () => {
+  test('mutant: if a voter with a new vote file can start a lease, a node leads with a minute-old token', () => {
     expect(leadsAfterSleep((start) => new WithLeaseBegunByNewLogs(start))).toBe(true);
   });
 
-  test('begins no lease', () => {
+  test('a response from a voter with a new vote file does not start a first lease', () => {
     expect(leadsAfterSleep(real)).toBe(false);
   });
 
-  test('prolongs one', () => {
+  test('a response from a voter with a new vote file renews an existing lease', () => {
     const a = leader();
     a.wakesUntil(600);
-    a.hears(answerTo(2));
+    a.hears(responseTo(2));
     a.wakesUntil(1050);
     expect(a.isLeader).toBe(true);
   });

@@ -1,7 +1,7 @@
 // Rule 5, slow writes: each part of it, and the harm without that part.
 import { describe, expect, test } from 'vitest';
-import { Elector } from '../../../../src/election/core/elector.js';
-import { Cluster } from '../cluster.js';
+import { Elector } from '../../../../src/election/core/elector.ts';
+import { Cluster } from '../cluster.ts';
 import {
   follower,
   LEASE_MS,
@@ -11,14 +11,14 @@ import {
   preVoteRequest,
   timeoutNow,
   voteGrant,
-} from '../electors.js';
+} from '../electors.ts';
 import {
   WithEndlessVoteWait,
   WithNewerTermInHeldRejections,
   WithOldRoundKept,
   WithOldTally,
   WithoutVoteWait,
-} from './without-rounds.js';
+} from './without-rounds.ts';
 
 const making = (Kind) => (start) => new Kind(start);
 
@@ -37,16 +37,19 @@ function firstLeaderAtMs(Kind, writeMs, ofCandidate = writeMs) {
   return ledAtMs(cluster, ['a']);
 }
 
-describe('with slow writes', () => {
-  test.each([500, 800, 2_000, 7_500])('of %i ms, a majority elects after two of them', (writeMs) => {
-    expect(firstLeaderAtMs(Elector, writeMs)).toBeLessThan(1_000 + 2 * writeMs);
-  });
+describe('an election with slow writes', () => {
+  test.each([500, 800, 2_000, 7_500])(
+    'with writes of %i ms, a majority elects a leader within two writes and a second',
+    (writeMs) => {
+      expect(firstLeaderAtMs(Elector, writeMs)).toBeLessThan(1_000 + 2 * writeMs);
+    },
+  );
 
-  test('of the voter alone, the second candidacy is long enough', () => {
+  test("if only the voter's writes are slow, a leader is still elected within two writes and a second", () => {
     expect(firstLeaderAtMs(Elector, 2_000, 1)).toBeLessThan(1_000 + 2 * 2_000);
   });
 
-  test('mutant: nobody is elected if candidates do not wait for the voters', () => {
+  test("mutant: if candidates do not wait for the voters' writes, nobody is elected", () => {
     expect(firstLeaderAtMs(WithoutVoteWait, 800)).toBe(Number.POSITIVE_INFINITY);
   });
 });
@@ -64,11 +67,11 @@ describe("a pre-candidate that gets a candidate's rejection just before its vote
     return [rejection, request].flatMap((message) => b.hears(message)).filter(({ kind }) => kind === 'persist');
   }
 
-  test('writes once', () => {
+  test("a voter writes once if a candidate's delayed rejection arrives just before its vote request", () => {
     expect(writesOfVoter(Elector)).toEqual([persist(5, 'a')]);
   });
 
-  test('mutant: writes twice, if the rejection names the newer term', () => {
+  test('mutant: if a delayed rejection names the newer term, the voter writes twice', () => {
     expect(writesOfVoter(WithNewerTermInHeldRejections)).toEqual([persist(5), persist(5, 'a')]);
   });
 });
@@ -82,17 +85,17 @@ describe('a candidate that stops receiving when its campaign begins', () => {
     return ledAtMs(cluster.cutOneWay('b', 'a').cutOneWay('c', 'a'), ['b', 'c'], nowMs);
   }
 
-  test('delays the others by one round', () => {
+  test('a candidate that receives nothing delays the next election by only one round', () => {
     expect(leaderAtMs(Elector)).toBeLessThan(500 + LEASE_MS + 1_100);
   });
 
-  test('mutant: keeps them from ever campaigning, if it waits without a limit', () => {
+  test('mutant: if the wait for votes is unbounded, a candidate that receives nothing blocks all elections', () => {
     expect(leaderAtMs(WithEndlessVoteWait)).toBe(Number.POSITIVE_INFINITY);
   });
 });
 
 describe('a vote of an earlier round', () => {
-  /** Ends the candidate's own write at 900, so that it asks again until 1,700, and runs into its second round. */
+  /** Completes the candidate's own write at 900, so that it retries until 1,700, and advances into its second round. */
   function afterSlowWrite(subject, inFirstRound = () => {}) {
     subject.wakesUntil(900);
     subject.writes();
@@ -112,11 +115,11 @@ describe('a vote of an earlier round', () => {
       .some(({ message }) => message?.kind === 'heartbeat');
   }
 
-  test('is not part of a quorum', () => {
+  test('a vote from an earlier round does not count toward a quorum', () => {
     expect(winsWithOldVote(Elector)).toBe(false);
   });
 
-  test('mutant: wins the term, if the old tally is kept', () => {
+  test('mutant: if the old tally is kept, a vote from an earlier round wins the term', () => {
     expect(winsWithOldVote(WithOldTally)).toBe(true);
   });
 
@@ -130,11 +133,11 @@ describe('a vote of an earlier round', () => {
     return subject.isLeader;
   }
 
-  test('starts no lease', () => {
+  test('a vote from an earlier round starts no lease', () => {
     expect(leadsOnExpiredGrant(Elector)).toBe(false);
   });
 
-  test('mutant: starts a lease after its grant has expired, if the round is kept too', () => {
+  test('mutant: if the old round and tally are kept, a vote starts a lease after its grant has expired', () => {
     expect(leadsOnExpiredGrant(WithOldRoundKept)).toBe(true);
   });
 });

@@ -1,7 +1,7 @@
 // Rules 7 and 8 among voters with different timings. Each story runs on the real elector and on its mutant.
 import { describe, expect, test } from 'vitest';
-import { Elector } from '../../../../src/election/core/elector.js';
-import { Cluster } from '../cluster.js';
+import { Elector } from '../../../../src/election/core/elector.ts';
+import { Cluster } from '../cluster.ts';
 import {
   WithGrantBeforeWrite,
   WithGrantsPresumed,
@@ -9,7 +9,7 @@ import {
   WithStoredGrantIgnored,
   WithStoredGrantLoweredEarly,
   WithVoteGrantsPresumed,
-} from './without-grants.js';
+} from './without-grants.ts';
 
 const SHORT = { timings: 'default' };
 const LONG = { timings: 'relaxed' };
@@ -43,7 +43,7 @@ describe.each([
     play: (make) => restartOthers(ledBy('a', LONG, make).isolate('a'), SHORT),
   },
   {
-    story: 'they restart once more during their wait',
+    story: 'the voters of a cut-off leader restart with shorter timings, and again during their wait',
     Mutant: WithStoredGrantLoweredEarly,
     play: (make) => restartOthers(restartOthers(ledBy('a', LONG, make).isolate('a'), SHORT).runTo(5_100), SHORT),
   },
@@ -82,13 +82,13 @@ describe.each([
     },
   },
 ])('$story', ({ Mutant, play }) => {
-  test('another node takes over without an overlap', () => {
+  test('another node takes over from the isolated leader without an overlap', () => {
     const cluster = play((start) => new Elector(start)).runTo(15_000);
     expect(cluster.overlaps).toEqual([]);
     expect(cluster.leaders).toEqual([expect.stringMatching(/b|c/)]);
   });
 
-  test('the mutant has two leaders', () => {
+  test("mutant: without this scenario's protection for unequal timings, two leaders overlap", () => {
     expect(play((start) => new Mutant(start)).runTo(15_000).overlaps).not.toEqual([]);
   });
 });

@@ -1,8 +1,8 @@
 // Electors that each lack one of the protections for unequal timings (rules 7 and 8).
-import { CandidateRole } from '../../../../src/election/core/candidate-role.js';
-import { LeaderState } from '../../../../src/election/core/leader-state.js';
-import { VoterState } from '../../../../src/election/core/voter-state.js';
-import { electorWith } from './without.js';
+import { CandidateRole } from '../../../../src/election/core/candidate-role.ts';
+import { LeaderState } from '../../../../src/election/core/leader-state.ts';
+import { VoterState } from '../../../../src/election/core/voter-state.ts';
+import { electorWith } from './without.ts';
 
 class PresumingLeadership extends LeaderState {
   override recordResponse(response, at) {
@@ -21,7 +21,7 @@ class PresumingCandidate extends CandidateRole {
   }
 }
 
-/** The same for the grants that come with votes. */
+/** The candidate assumes that every vote grants as long a lease as it would itself. */
 export const WithVoteGrantsPresumed = electorWith({
   candidate: (state, leader) => new PresumingCandidate(state, leader),
 });

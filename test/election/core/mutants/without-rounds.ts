@@ -1,7 +1,7 @@
 // Electors that each lack one part of rule 5, slow writes.
-import { CandidateRole } from '../../../../src/election/core/candidate-role.js';
-import { VoterRole } from '../../../../src/election/core/voter-role.js';
-import { electorWith } from './without.js';
+import { CandidateRole } from '../../../../src/election/core/candidate-role.ts';
+import { VoterRole } from '../../../../src/election/core/voter-role.ts';
+import { electorWith } from './without.ts';
 
 function withCandidate(Role) {
   return electorWith({ candidate: (state, leader) => new Role(state, leader) });
@@ -22,7 +22,7 @@ class TallyKeeper extends CandidateRole {
 
 export const WithOldTally = withCandidate(TallyKeeper);
 
-/** So do the responses to those rounds that are still in flight, with their lease grants. */
+/** The votes of earlier rounds still count, and so do their responses in flight, with their lease grants. */
 export const WithOldRoundKept = withCandidate(
   class extends TallyKeeper {
     override startRound(fields, at) {

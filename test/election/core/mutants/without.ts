@@ -1,40 +1,40 @@
-import type { Instant } from '../../../../src/base/instants.js';
-import type { LeaseEnd } from '../../../../src/base/lease.js';
+import type { Instant } from '../../../../src/base/instants.ts';
+import type { LeaseEnd } from '../../../../src/base/lease.ts';
 import type {
   HeartbeatResponse,
   PreVoteRequest,
   Term,
   VoteRequest,
   VoteResponse,
-} from '../../../../src/base/messages.js';
-import type { NodeId } from '../../../../src/base/names.js';
-import type { ChangeReason } from '../../../../src/base/states.js';
-import type { Candidacy } from '../../../../src/election/core/candidacy.js';
-import { VoteTally } from '../../../../src/election/core/candidacy.js';
-import { CandidateRole } from '../../../../src/election/core/candidate-role.js';
-import type { Outcome } from '../../../../src/election/core/effects.js';
-import type { ElectionState } from '../../../../src/election/core/election-state.js';
+} from '../../../../src/base/messages.ts';
+import type { NodeId } from '../../../../src/base/names.ts';
+import type { ChangeReason } from '../../../../src/base/states.ts';
+import type { Candidacy } from '../../../../src/election/core/candidacy.ts';
+import { VoteTally } from '../../../../src/election/core/candidacy.ts';
+import { CandidateRole } from '../../../../src/election/core/candidate-role.ts';
+import type { Outcome } from '../../../../src/election/core/effects.ts';
+import type { ElectionState } from '../../../../src/election/core/election-state.ts';
 import {
   ELECTOR_PARTS,
   Elector,
   type ElectorOptions,
   type ElectorParts,
-} from '../../../../src/election/core/elector.js';
-import type { Electorate } from '../../../../src/election/core/electorate.js';
-import type { ResponseResult } from '../../../../src/election/core/follower-progress.js';
-import { FollowerRole } from '../../../../src/election/core/follower-role.js';
-import type { Input } from '../../../../src/election/core/inputs.js';
-import { LeaderRole } from '../../../../src/election/core/leader-role.js';
-import { LeaderState } from '../../../../src/election/core/leader-state.js';
-import type { Settings } from '../../../../src/election/core/options.js';
-import { SenderCheck } from '../../../../src/election/core/sender-check.js';
-import { DuplicateId, SurplusVoters } from '../../../../src/election/core/voter-conflicts.js';
-import { VoterRole } from '../../../../src/election/core/voter-role.js';
-import { VoterState } from '../../../../src/election/core/voter-state.js';
+} from '../../../../src/election/core/elector.ts';
+import type { Electorate } from '../../../../src/election/core/electorate.ts';
+import type { ResponseResult } from '../../../../src/election/core/follower-progress.ts';
+import { FollowerRole } from '../../../../src/election/core/follower-role.ts';
+import type { Input } from '../../../../src/election/core/inputs.ts';
+import { LeaderRole } from '../../../../src/election/core/leader-role.ts';
+import { LeaderState } from '../../../../src/election/core/leader-state.ts';
+import type { Settings } from '../../../../src/election/core/options.ts';
+import { SenderCheck } from '../../../../src/election/core/sender-check.ts';
+import { DuplicateId, SurplusVoters } from '../../../../src/election/core/voter-conflicts.ts';
+import { VoterRole } from '../../../../src/election/core/voter-role.ts';
+import { VoterState } from '../../../../src/election/core/voter-state.ts';
 
-// Electors with one protection taken away each. Everything else is the real thing.
+// Mutants: electors that each lack one protection, and are otherwise the real implementation.
 
-/** An elector of which some parts are others. */
+/** An elector class with some of its parts replaced. */
 export function electorWith(parts: Partial<ElectorParts>): new (start: ElectorOptions) => Elector {
   const all = Object.freeze({ ...ELECTOR_PARTS, ...parts });
   return class extends Elector {
@@ -44,7 +44,7 @@ export function electorWith(parts: Partial<ElectorParts>): new (start: ElectorOp
   };
 }
 
-/** A voter state that stands by no leader. */
+/** A voter state that never grants a lease. */
 class UnstickyVoterState extends VoterState {
   override grantLease(): void {}
 }
@@ -54,7 +54,7 @@ export const WithoutStickiness = electorWith({
   voterState: (settings, recovered) => new UnstickyVoterState(settings, recovered),
 });
 
-/** A voter state whose promise to a leader dies with that leader's term. */
+/** A voter state whose lease grant ends with the leader's term. */
 class ForgetfulVoterState extends VoterState {
   override enterTerm(term: Term): void {
     super.enterTerm(term);
@@ -62,14 +62,14 @@ class ForgetfulVoterState extends VoterState {
   }
 }
 
-/** A voter state whose promise to its leader can be taken back. */
+/** A voter state whose lease grant can be revoked. */
 class RevocableVoterState extends VoterState {
   revoke(): void {
     this.stickyUntilMs = Number.NEGATIVE_INFINITY;
   }
 }
 
-/** Rule 10: that a process is said to be gone is taken for proof: what was promised to it is void. */
+/** Rule 10: a hint that the leader's process is gone is treated as proof, and revokes the lease grant. */
 export const WithHintsForProof = electorWith({
   voterState: (settings, recovered) => new RevocableVoterState(settings, recovered),
   follower: (state, candidate) => new CredulousFollower(state, candidate),
@@ -88,24 +88,24 @@ export const WithStickinessOfOneTerm = electorWith({
   voterState: (settings, recovered) => new ForgetfulVoterState(settings, recovered),
 });
 
-/** A voter state that waits for no former self. */
+/** A voter state that does not wait for the lease grants of its previous run to expire. */
 class UnwaryVoterState extends VoterState {
   override awaitFormerGrants(): number {
     return Number.NEGATIVE_INFINITY;
   }
 }
 
-/** Rule 7: no wait after a start. */
+/** Rule 7: no startup wait. */
 export const WithoutStartWait = electorWith({
   voterState: (settings, recovered) => new UnwaryVoterState(settings, recovered),
 });
 
-/** Rule 7: a new log waits as an old one does, electionTimeoutMin. */
+/** Rule 7: a voter with a new vote file waits only electionTimeoutMinMs, like any other. */
 export const WithoutNewLogWait = electorWith({
   voterState: (settings, recovered) => new VoterState(settings, { ...recovered, isNew: false }),
 });
 
-/** Rule 7: a new log votes in any term, also in one in which a lost log may have voted. */
+/** Rule 7: a voter with a new vote file votes in any term, even one in which the lost file may have held a vote. */
 export const WithVotesOfLostLogs = electorWith({
   voterState: (settings, recovered) => new VoterState({ ...settings, firstTerm: 1 }, recovered),
 });
@@ -115,19 +115,19 @@ export const WithVoteForgottenOnRestart = electorWith({
   voterState: (settings, recovered) => new VoterState(settings, { ...recovered, votedFor: undefined }),
 });
 
-/** A voter state that compares terms with >=: every request of the present term is one of a new term. */
+/** A voter state that compares terms with >=, so a request of the current term looks like one of a new term. */
 class TermBlindVoterState extends VoterState {
   override couldVoteFor({ term }: VoteRequest | PreVoteRequest): boolean {
     return term >= this.term;
   }
 }
 
-/** Rule 1: one vote a request, not a term. */
+/** Rule 1: one vote per request, instead of one per term. */
 export const WithTermsComparedLoosely = electorWith({
   voterState: (settings, recovered) => new TermBlindVoterState(settings, recovered),
 });
 
-/** Rule 7: a term whose leader was heard has votes left, for that leader. */
+/** Rule 7: a voter still votes for the known leader of a term, in that term. */
 export const WithVotesForALedTerm = electorWith({ voter: (state, leader) => new VoterOfLedTerms(state, leader) });
 
 class VoterOfLedTerms extends VoterRole {
@@ -137,7 +137,8 @@ class VoterOfLedTerms extends VoterRole {
 }
 
 /**
- * Rule 1: a heartbeat of the same term clears the vote, as in nats-io/graft, which does not ask whether a term is led.
+ * Rule 1: a heartbeat of the same term clears the vote, as in nats-io/graft, which also votes in a term with a known
+ * leader.
  */
 export const WithVoteClearedByHeartbeat = electorWith({
   voter: (state, leader) => new VoterOfLedTerms(state, leader),
@@ -151,7 +152,7 @@ class ForgetfulFollower extends FollowerRole {
   }
 }
 
-/** A leadership that knows how long a lease is. Not by a name that ends as the names of instants do. */
+/** A leader state that knows the lease duration. The model checker would take a name ending in `Ms` for an instant. */
 class MeasuredLeadership extends LeaderState {
   protected readonly leaseLength: number;
 
@@ -161,7 +162,7 @@ class MeasuredLeadership extends LeaderState {
   }
 }
 
-/** A leadership that counts the lease from when an answer came. */
+/** A leader state that counts the lease from when a response arrived. */
 class ReceiptLeadership extends MeasuredLeadership {
   override startLeaseFromVotes(won: Candidacy, nowMs: number): void {
     super.startLeaseFromVotes(won, nowMs);
@@ -185,7 +186,7 @@ export const WithLeaseFromReceipt = electorWith({
   leaderState: (settings, electorate) => new ReceiptLeadership(settings, electorate),
 });
 
-/** Rules 7 and 8: votes are called promises, and are not kept. */
+/** Rules 7 and 8: a voter confirms a lease grant with its vote, and does not honor it. */
 export const WithVotesNotStoodBy = electorWith({
   voter: (state, leader) =>
     new (class extends VoterRole {
@@ -195,7 +196,7 @@ export const WithVotesNotStoodBy = electorWith({
     })(state, leader),
 });
 
-/** Rule 8: as an older version, which knows votes that are no promises only. */
+/** Rule 8: like an older version, a voter never grants a lease with its vote. */
 export const WithoutVotesThatPromise = electorWith({
   voter: (state, leader) =>
     new (class extends VoterRole {
@@ -205,7 +206,7 @@ export const WithoutVotesThatPromise = electorWith({
     })(state, leader),
 });
 
-/** A voter state that knows candidates by their ids alone. */
+/** A voter state that identifies candidates by id, and ignores their incarnation. */
 class ProcessBlindVoterState extends VoterState {
   override couldVoteFor({ candidate, term }: VoteRequest | PreVoteRequest): boolean {
     if (term !== this.term) return term > this.term;
@@ -213,12 +214,12 @@ class ProcessBlindVoterState extends VoterState {
   }
 }
 
-/** Rules 4 and 8: a vote that one process of a candidate got, another one gets too. */
+/** Rules 4 and 8: a vote for one incarnation of a candidate is also granted to another. */
 export const WithVotesForAnyProcess = electorWith({
   voterState: (settings, recovered) => new ProcessBlindVoterState(settings, recovered),
 });
 
-/** Rule 8: every vote is taken for a promise. */
+/** Rule 8: the candidate treats every vote as a lease grant. */
 export const WithVotesTakenForPromises = electorWith({
   candidate: (state, leader) =>
     new (class extends CandidateRole {
@@ -228,7 +229,7 @@ export const WithVotesTakenForPromises = electorWith({
     })(state, leader),
 });
 
-/** Rule 8, lease: a node that was elected a round trip ago shows LEADER, however long that round trip is. */
+/** Rule 8, lease: a winner shows LEADER on the lease from its votes, however long their round trip took. */
 class HastyLeadership extends MeasuredLeadership {
   override startLeaseFromVotes(won: Candidacy): void {
     super.startLeaseFromVotes(won, won.leaseEndMs - this.leaseLength);
@@ -239,7 +240,7 @@ export const WithHastyLeases = electorWith({
   leaderState: (settings, electorate) => new HastyLeadership(settings, electorate),
 });
 
-/** Rule 8: everyone asks for votes that are promises, be there as many candidates as there are. */
+/** Rule 8: every candidate requests lease grants with its votes, even if it expects rivals. */
 export const WithPromisesAskedByAll = electorWith({
   candidate: (state, leader) =>
     new (class extends CandidateRole {
@@ -249,7 +250,7 @@ export const WithPromisesAskedByAll = electorWith({
     })(state, leader),
 });
 
-/** Rule 8: the lease allows for no drift of the clocks. */
+/** Rule 8: the lease does not allow for clock drift. */
 export const WithLeaseThatTrustsClocks = electorWith({
   leaderState: (settings, electorate) => {
     const timings = { ...settings.timings, maxClockDrift: 0 };
@@ -257,7 +258,7 @@ export const WithLeaseThatTrustsClocks = electorWith({
   },
 });
 
-/** A leadership that looks at the monotonic clock alone. */
+/** A leader state that checks only the monotonic clock. */
 class MonotonicLeadership extends LeaderState {
   override holds({ nowMs }: Instant): boolean {
     return super.holds({ nowMs, wallMs: Number.NEGATIVE_INFINITY });
@@ -273,7 +274,7 @@ export class WithoutWallClock extends electorWith({
   }
 }
 
-/** A leadership that is for ever. */
+/** A leader state whose lease never expires. */
 class EndlessLeadership extends LeaderState {
   override nextRound(at: Instant): number {
     this.extendLease();
@@ -286,24 +287,24 @@ class EndlessLeadership extends LeaderState {
   }
 }
 
-/** Rule 8: a won vote is all that it takes to lead, for as long as nobody says otherwise. */
+/** Rule 8: no lease. The winner of an election leads until a message deposes it. */
 export const WithoutLease = electorWith({
   leaderState: (settings, electorate) => new EndlessLeadership(settings, electorate),
 });
 
-/** A leadership that takes an answer to an old heartbeat for one to the newest. */
+/** A leader state that treats a response to an old heartbeat as a response to the newest. */
 class RoundBlindLeadership extends LeaderState {
   override recordResponse(response: HeartbeatResponse, at: Instant): ResponseResult {
     return super.recordResponse({ ...response, round: this.rounds.newest }, at);
   }
 }
 
-/** Rule 8: an answer to an old round counts as new. */
+/** Rule 8: a response to an old round counts for the newest round. */
 export const WithStaleRoundsCounted = electorWith({
   leaderState: (settings, electorate) => new RoundBlindLeadership(settings, electorate),
 });
 
-/** A leader that keeps its lease in mind when it hands over. */
+/** A leader that remembers its lease when it transfers leadership. */
 class ClingingLeader extends LeaderRole {
   /** The end of the lease that was given up; 0 once leadership was lost in another way. */
   keptUntilMs = 0;
@@ -319,7 +320,7 @@ class ClingingLeader extends LeaderRole {
   }
 }
 
-/** Rule 9: the lease is kept while the heir campaigns. */
+/** Rule 9: the leader keeps its lease while its successor campaigns. */
 export class WithLeaseDuringTransfer extends Elector {
   protected readonly clinging: { leader?: ClingingLeader };
 
@@ -343,7 +344,7 @@ export class WithLeaseDuringTransfer extends Elector {
   }
 }
 
-/** Rule 9: having sent TimeoutNow, it takes the lease up again when an answer comes in. */
+/** Rule 9: after sending TimeoutNow, the leader resumes its lease when a heartbeat response arrives. */
 export const WithLeaseResumed = electorWith({
   leader: (state) =>
     new (class extends LeaderRole {
@@ -356,7 +357,7 @@ export const WithLeaseResumed = electorWith({
     })(state),
 });
 
-/** Rule 9: the flag of the transfer stays for every campaign that follows. */
+/** Rule 9: the transfer flag stays set in all later campaigns. */
 export const WithTransferFlagKept = electorWith({
   candidate: (state, leader) =>
     new (class extends CandidateRole {
@@ -369,19 +370,19 @@ export const WithTransferFlagKept = electorWith({
     })(state, leader),
 });
 
-/** A voter state that does not ask which leader has given up. */
+/** A voter state that does not check which leader has stepped down. */
 class EasilyReleasedVoterState extends VoterState {
   override isReleasedBy({ term, transferTerm }: VoteRequest): boolean {
     return transferTerm > 0 && term > this.term;
   }
 }
 
-/** Rule 9: a transfer passes the promise to any leader, also to one that came after the outgoing one. */
+/** Rule 9: a transfer waives any lease grant, even one to a later leader than the one that stepped down. */
 export const WithTransferPastLaterLeaders = electorWith({
   voterState: (settings, recovered) => new EasilyReleasedVoterState(settings, recovered),
 });
 
-/** Rule 7: the answer of a voter that may have lost its log begins a lease, like any other. */
+/** Rule 7: the response of a voter that may have lost its vote file can start a first lease. */
 export const WithLeaseBegunByNewLogs = electorWith({
   leader: (state) =>
     new (class extends LeaderRole {
@@ -404,7 +405,7 @@ export const WithResponsesCounted = electorWith({
   tally: (electorate) => new CountingTally(electorate),
 });
 
-/** Rule 2: a vote that names nobody counts. */
+/** Rule 2: an anonymous vote counts. */
 export const WithAnonymousVotes = electorWith({
   senders: (state) =>
     new (class extends SenderCheck {
@@ -414,7 +415,7 @@ export const WithAnonymousVotes = electorWith({
     })(state),
 });
 
-/** A candidate for which any grant answers the question that is being asked. */
+/** A candidate that counts any grant for its current request. */
 class UndiscerningCandidate extends CandidateRole {
   override onGrant(response: VoteResponse, at: Instant): void {
     const request = this.state.candidacy?.request;
@@ -424,12 +425,12 @@ class UndiscerningCandidate extends CandidateRole {
   }
 }
 
-/** Rule 6: any grant answers the question that is being asked. */
+/** Rule 6: a grant counts for the current request, whatever its term, round and kind. */
 export const WithOldAnswersCounted = electorWith({
   candidate: (state, leader) => new UndiscerningCandidate(state, leader),
 });
 
-/** Rule 6: an asker that is behind does not take the term of a refusal over (etcd 8243). */
+/** Rule 6: a pre-candidate that is behind does not adopt the term of a rejection (etcd 8243). */
 export class WithoutLearningFromRefusals extends Elector {
   override handle(input: Input): Outcome {
     if (input.kind !== 'message' || input.message.kind !== 'voteResponse') return super.handle(input);
@@ -439,12 +440,12 @@ export class WithoutLearningFromRefusals extends Elector {
   }
 }
 
-/** Rule 7: a voter refuses, but takes over the term of whoever asks. */
+/** Rule 7: a voter rejects a candidate, but adopts its term. */
 export class WithStickinessThatTakesTerms extends Elector {
   override handle(input: Input): Outcome {
     if (input.kind !== 'message' || input.message.kind !== 'voteRequest') return super.handle(input);
     const { term, candidate: voter, incarnation } = input.message;
-    const news = {
+    const rejection = {
       preVote: false,
       granted: false,
       standsBy: false,
@@ -455,13 +456,13 @@ export class WithStickinessThatTakesTerms extends Elector {
       retryAfterMs: 0,
       leastTerm: 0,
     };
-    const learned = super.handle({ ...input, message: { kind: 'voteResponse', ...news } });
-    const answered = super.handle(input);
-    return { ...answered, effects: [...learned.effects, ...answered.effects] };
+    const learned = super.handle({ ...input, message: { kind: 'voteResponse', ...rejection } });
+    const handled = super.handle(input);
+    return { ...handled, effects: [...learned.effects, ...handled.effects] };
   }
 }
 
-/** Rule 11: heartbeats of an old term are not answered. */
+/** Rule 11: heartbeats of an old term get no response. */
 export class WithoutTellingStaleLeaders extends Elector {
   override handle(input: Input): Outcome {
     const stale = input.kind === 'message' && input.message.kind === 'heartbeat' && input.message.term < this.term;
@@ -469,7 +470,7 @@ export class WithoutTellingStaleLeaders extends Elector {
   }
 }
 
-/** Rules 8, 11: the news to a stale leader carries the round of its old heartbeat. */
+/** Rules 8, 11: the response to a stale leader carries the round of its old heartbeat. */
 export class WithRoundInNews extends Elector {
   override handle(input: Input): Outcome {
     const { effects, nextDeadlineMs } = super.handle(input);
@@ -498,7 +499,7 @@ class BlindDuplicateId extends DuplicateId {
   }
 }
 
-/** Rule 4: a second process with this id is not noticed. */
+/** Rule 4: a second process with this id is not detected. */
 export const WithoutSeeingDuplicateIds = electorWith({
   duplicateId: (state) => new BlindDuplicateId(state),
 });
@@ -509,12 +510,12 @@ class BlindSurplusVoters extends SurplusVoters {
   }
 }
 
-/** Rule 3: more voters than the size are not noticed. */
+/** Rule 3: surplus voters are not detected. */
 export const WithoutSeeingSurplusVoters = electorWith({
   surplusVoters: ({ settings, outbox, deadlines }) => new BlindSurplusVoters(settings, outbox, deadlines),
 });
 
-/** Rule 1: messages wait for no write. */
+/** Rule 1: messages do not wait for writes. */
 export class WithSendsBeforePersist extends Elector {
   override handle(input: Input): Outcome {
     return withoutWaits(super.handle(input));
@@ -522,8 +523,8 @@ export class WithSendsBeforePersist extends Elector {
 }
 
 /**
- * Rule 1: messages wait for the write of their own input, and for no earlier one. So a vote that is asked for again while
- * it is being written is given from memory.
+ * Rule 1: messages wait only for the write of their own input, not for earlier ones. A repeated vote request is
+ * therefore granted from memory while the vote is still being written.
  */
 export class WithVotesFromMemory extends Elector {
   override handle(input: Input): Outcome {

@@ -1,8 +1,8 @@
-// Rule 10, its last sentence: a node whose application cannot do a leader's work is a witness for as long.
+// Rule 10: a node acts as a witness while its application cannot do a leader's work.
 import { describe, expect, test } from 'vitest';
-import type { Outcome } from '../../../../src/election/core/effects.js';
-import { Elector, type ElectorOptions } from '../../../../src/election/core/elector.js';
-import type { Input } from '../../../../src/election/core/inputs.js';
+import type { Outcome } from '../../../../src/election/core/effects.ts';
+import { Elector, type ElectorOptions } from '../../../../src/election/core/elector.ts';
+import type { Input } from '../../../../src/election/core/inputs.ts';
 import {
   broadcast,
   candidate,
@@ -22,9 +22,9 @@ import {
   timeoutNow,
   voteGrant,
   voteRequest,
-} from '../electors.js';
+} from '../electors.ts';
 
-/** The mutant: an elector that is told and does not care. */
+/** A mutant that ignores `canLead: false`. */
 class WithCanLeadIgnored extends Elector {
   override handle(input: Input): Outcome {
     return super.handle(input.kind === 'canLead' ? { ...input, canLead: true } : input);
@@ -37,62 +37,62 @@ function unfit(subject: Subject): Subject {
   return subject;
 }
 
-describe('rule 10: a node that is not fit to lead', () => {
-  test('hands over at once if it leads: the loss first, then TimeoutNow to the heir', () => {
-    const chief = leader();
-    expect(chief.becomes({ canLead: false })).toEqual([
+describe('rule 10: a node that cannot lead', () => {
+  test('a leader that can no longer lead steps down at once, then sends TimeoutNow to the designated successor', () => {
+    const leaderNode = leader();
+    expect(leaderNode.becomes({ canLead: false })).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'unfit'),
       send('b', timeoutNow({ term: 5, leader: 'a' })),
       leaderKnown(undefined, 5),
     ]);
-    expect(chief.isLeader).toBe(false);
+    expect(leaderNode.isLeader).toBe(false);
   });
 
-  test('mutant: one that does not care leads on', () => {
-    const chief = leader({ make });
-    expect(chief.becomes({ canLead: false })).toEqual([]);
-    expect(chief.isLeader).toBe(true);
+  test('mutant: with canLead ignored, a leader that cannot do the work keeps leading', () => {
+    const leaderNode = leader({ make });
+    expect(leaderNode.becomes({ canLead: false })).toEqual([]);
+    expect(leaderNode.isLeader).toBe(true);
   });
 
-  test('gives up a vote that it has won and has no lease for', () => {
+  test('an election winner without a lease steps down when it can no longer lead', () => {
     expect(elected().becomes({ canLead: false })).toEqual([change('CANDIDATE', 'FOLLOWER', 5, 'unfit')]);
   });
 
-  test('gives up asking, before the vote and in it', () => {
+  test('a pre-candidate or candidate becomes a follower when it can no longer lead', () => {
     expect(preCandidate().becomes({ canLead: false })).toEqual([change('PRE_CANDIDATE', 'FOLLOWER', 4, 'unfit')]);
     expect(candidate().becomes({ canLead: false })).toEqual([change('CANDIDATE', 'FOLLOWER', 5, 'unfit')]);
   });
 
-  test('never campaigns: not on silence, not when asked to, not at TimeoutNow', () => {
+  test('a node that cannot lead does not campaign on a timeout, on request or on TimeoutNow', () => {
     expect(unfit(follower()).wakesUntil(60_000)).toEqual([leaderKnown(undefined, 5)]);
     expect(unfit(follower()).campaigns()).toEqual([leaderKnown(undefined, 5)]);
     expect(unfit(follower({ heir: 'a' })).hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
   });
 
-  test('mutant: one that does not care campaigns at TimeoutNow', () => {
-    const heir = unfit(follower({ heir: 'a', make }));
-    expect(heir.hears(timeoutNow({ term: 5, leader: 'b' })).map(({ kind }) => kind)).toContain('persist');
+  test('mutant: with canLead ignored, a node that cannot do the work campaigns on TimeoutNow', () => {
+    const successor = unfit(follower({ heir: 'a', make }));
+    expect(successor.hears(timeoutNow({ term: 5, leader: 'b' })).map(({ kind }) => kind)).toContain('persist');
   });
 
-  test('votes', () => {
+  test('a node that cannot lead still votes', () => {
     expect(unfit(started().at(500)).hears(voteRequest({ term: 5, candidate: 'c' }))).toEqual([
       persist(5, 'c'),
       send('c', voteGrant({ term: 5, voter: 'a' })),
     ]);
   });
 
-  test('tells its leader that it cannot take over, and as soon as it can that it can', () => {
+  test('a follower reports priority 0 while it cannot lead, and its own priority as soon as it can', () => {
     const node = unfit(follower({ priority: 7 }));
-    const answers = (round: number, priority: number) =>
+    const expectResponse = (round: number, priority: number) =>
       expect(node.hears(heartbeat({ term: 5, leader: 'b', round }))).toEqual([
         send('b', heartbeatResponse({ term: 5, voter: 'a', round, priority })),
       ]);
-    answers(3, 0);
+    expectResponse(3, 0);
     node.becomes({ canLead: true });
-    answers(4, 7);
+    expectResponse(4, 7);
   });
 
-  test('that leads alone stops, and leads again when it is fit', () => {
+  test('a sole voter steps down when it cannot lead, and leads the next term when it can again', () => {
     const alone = leader({ cluster: { name: 'test', voters: ['a'] } });
     const { term } = alone.elector;
     expect(alone.becomes({ canLead: false })).toContainEqual(change('LEADER', 'FOLLOWER', term, 'unfit'));
@@ -104,7 +104,7 @@ describe('rule 10: a node that is not fit to lead', () => {
     expect(alone.elector.term).toBe(term + 1);
   });
 
-  test('stands again once it is fit, after the silence that everyone waits for', () => {
+  test('a designated successor that can lead again starts a pre-vote after the usual timeout', () => {
     const node = unfit(follower({ heir: 'a' }));
     node.becomes({ canLead: true });
     expect(node.wakesUntil(1000)).toEqual([

@@ -1,6 +1,6 @@
 // Rule 3, cluster. The options of a cluster are checked in options.test.ts.
 import { describe, expect, test } from 'vitest';
-import { Cluster } from '../cluster.js';
+import { Cluster } from '../cluster.ts';
 import {
   broadcast,
   change,
@@ -21,7 +21,7 @@ import {
   timeoutNow,
   voteRefusal,
   voteRequest,
-} from '../electors.js';
+} from '../electors.ts';
 
 const THREE = { cluster: { name: 'test', size: 3 } };
 
@@ -33,42 +33,42 @@ const surplusOf = (alive: string) =>
   );
 const FOUR_ALIVE = surplusOf('4 voters are alive (a, b, c, d)');
 
-/** At 610 it has heard b, c and d, each again after the last of them had appeared. */
+/** A pre-candidate in a cluster of size 3 that has received responses from b, c and d at 500. */
 function amongSurplusVoters(): Subject {
   const subject = preCandidate(THREE);
   for (const voter of ['b', 'c', 'd']) subject.hears(preVoteRefusal({ term: 4, voter, round: 99 }));
   return subject;
 }
 
-describe('rule 3: with a size alone, whoever votes counts', () => {
-  test('a leader of three has a lease by the answer of a voter that nobody had listed', () => {
-    const chief = leader(THREE);
-    expect(chief.elector.state).toBe('LEADER');
+describe('rule 3: without a voter list, any voter counts', () => {
+  test('in a cluster with only a size, a response from any voter counts toward the lease', () => {
+    const leaderNode = leader(THREE);
+    expect(leaderNode.elector.state).toBe('LEADER');
   });
 });
 
-describe('rule 3: more voters alive than the size', () => {
-  test('are detected from what is heard and reported, and a leader stops leading', () => {
-    const chief = leader(THREE);
-    expect(chief.at(510).hears(heartbeatResponse({ term: 5, voter: 'c' }))).toEqual([]);
-    expect(chief.at(520).hears(heartbeatResponse({ term: 5, voter: 'd' }))).toEqual([]);
-    expect(chief.at(600).hears(heartbeatResponse({ term: 5, voter: 'b' }))).toEqual([]);
-    expect(chief.at(610).hears(heartbeatResponse({ term: 5, voter: 'c' }))).toEqual([
+describe('rule 3: more live voters than the cluster size', () => {
+  test('a leader that detects surplus voters from their responses steps down and reports them', () => {
+    const leaderNode = leader(THREE);
+    expect(leaderNode.at(510).hears(heartbeatResponse({ term: 5, voter: 'c' }))).toEqual([]);
+    expect(leaderNode.at(520).hears(heartbeatResponse({ term: 5, voter: 'd' }))).toEqual([]);
+    expect(leaderNode.at(600).hears(heartbeatResponse({ term: 5, voter: 'b' }))).toEqual([]);
+    expect(leaderNode.at(610).hears(heartbeatResponse({ term: 5, voter: 'c' }))).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'tooManyVoters'),
       FOUR_ALIVE,
       leaderKnown(undefined, 5),
     ]);
-    expect(chief.isLeader).toBe(false);
+    expect(leaderNode.isLeader).toBe(false);
   });
 
-  test('are reported once while it lasts', () => {
+  test('a surplus of voters is not reported again while it lasts', () => {
     const node = amongSurplusVoters();
     for (const voter of ['b', 'c', 'd', 'b', 'c', 'd']) {
       expect(node.at(510).hears(preVoteRefusal({ term: 4, voter, round: 99 }))).toEqual([]);
     }
   });
 
-  test('keep a pre-candidate from campaigning, but not from being heard', () => {
+  test('a pre-candidate that sees surplus voters does not campaign, but keeps sending pre-vote requests', () => {
     const node = amongSurplusVoters();
     expect(node.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }))).toEqual([]);
     expect(node.hears(preVoteGrant({ term: 5, voter: 'c', round: 1 }))).toEqual([]);
@@ -76,17 +76,17 @@ describe('rule 3: more voters alive than the size', () => {
     expect(node.elector.state).toBe('PRE_CANDIDATE');
   });
 
-  test('end a candidacy', () => {
-    const asker = preCandidate(THREE);
-    asker.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }));
-    asker.hears(voteRefusal({ term: 4, voter: 'c', round: 2, retryAfterMs: 100 }));
-    expect(asker.hears(voteRefusal({ term: 4, voter: 'd', round: 2, retryAfterMs: 100 }))).toEqual([
+  test('a candidate that sees surplus voters becomes a follower', () => {
+    const node = preCandidate(THREE);
+    node.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }));
+    node.hears(voteRefusal({ term: 4, voter: 'c', round: 2, retryAfterMs: 100 }));
+    expect(node.hears(voteRefusal({ term: 4, voter: 'd', round: 2, retryAfterMs: 100 }))).toEqual([
       FOUR_ALIVE,
       change('CANDIDATE', 'FOLLOWER', 5, 'tooManyVoters'),
     ]);
   });
 
-  test('keep a voter from voting and pre-voting, and from taking the term over', () => {
+  test('a voter that sees surplus voters rejects votes and pre-votes without adopting their term', () => {
     const node = amongSurplusVoters();
     expect(node.hears(voteRequest({ term: 9, candidate: 'b' }))).toEqual([
       send('b', voteRefusal({ term: 4, voter: 'a' })),
@@ -96,14 +96,14 @@ describe('rule 3: more voters alive than the size', () => {
     ]);
   });
 
-  test('keep the heir from following TimeoutNow', () => {
-    const heir = follower({ ...THREE, heir: 'a' });
-    for (const candidate of ['c', 'd']) heir.hears(preVoteRequest({ term: 5, candidate }));
-    heir.hears(heartbeat({ term: 5, leader: 'b', round: 3 }));
-    expect(heir.hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
+  test('a designated successor that sees surplus voters ignores TimeoutNow', () => {
+    const successor = follower({ ...THREE, heir: 'a' });
+    for (const candidate of ['c', 'd']) successor.hears(preVoteRequest({ term: 5, candidate }));
+    successor.hears(heartbeat({ term: 5, leader: 'b', round: 3 }));
+    expect(successor.hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
   });
 
-  test('are seen for as long as they are there, also where elections do without pre-votes', () => {
+  test('surplus voters prevent a leader for as long as they are alive, even with pre-vote off', () => {
     const all = { preVote: false };
     const cluster = new Cluster({
       cluster: { name: 'story', size: 2 },
@@ -114,36 +114,37 @@ describe('rule 3: more voters alive than the size', () => {
     expect(cluster.runTo(30_000).transcript.take()).not.toContain('LEADER');
   });
 
-  test('are shown to the leader by who sees them, with an answer that promises nothing: it stops leading', () => {
+  test('a voter that sees a surplus responds to heartbeats without a lease grant, and the leader steps down', () => {
     const voter = follower({ ...THREE, heir: 'c' });
     for (const candidate of ['c', 'd']) voter.hears(preVoteRequest({ term: 5, candidate }));
     expect(voter.hears(heartbeat({ term: 5, leader: 'b', round: 3 })).filter(({ kind }) => kind === 'send')).toEqual([
       send('b', heartbeatResponse({ term: 5, voter: 'a', round: 0 })),
     ]);
-    const chief = leader({ cluster: { name: 'test', size: 1 } });
-    chief.hears(heartbeatResponse({ term: 5, voter: 'b', round: 0 }));
-    expect(chief.isLeader).toBe(false);
+    const leaderNode = leader({ cluster: { name: 'test', size: 1 } });
+    leaderNode.hears(heartbeatResponse({ term: 5, voter: 'b', round: 0 }));
+    expect(leaderNode.isLeader).toBe(false);
   });
 
-  test('are shown also to the second leader of a term, whom nobody follows', () => {
-    // Seed 986698: each led term 5 of a cluster of one while cut off; the one that had stepped down kept silent.
+  test('a former leader that sees a surplus responds to a second leader of its term, without a lease grant', () => {
+    // Seed 986698: two partitioned nodes each lead term 5 of a cluster of one. The one that steps down must still
+    // respond, or the other never notices the surplus.
     const former = leader({ cluster: { name: 'test', size: 1 } });
     former.stepsDown();
-    const told = former.hears(heartbeat({ term: 5, leader: 'b', round: 4 }));
-    expect(told.filter(({ kind }) => kind === 'report')).toMatchObject([{ code: 'SECOND_LEADER' }]);
-    expect(told.filter(({ kind }) => kind === 'send')).toEqual([
+    const effects = former.hears(heartbeat({ term: 5, leader: 'b', round: 4 }));
+    expect(effects.filter(({ kind }) => kind === 'report')).toMatchObject([{ code: 'SECOND_LEADER' }]);
+    expect(effects.filter(({ kind }) => kind === 'send')).toEqual([
       send('b', heartbeatResponse({ term: 5, voter: 'a', round: 0 })),
     ]);
   });
 
-  test('of a cluster of one: nobody leads for more than a moment, though each alone would be a quorum', () => {
+  test('two voters in a cluster of size 1 settle on no leader, although each alone is a quorum', () => {
     const cluster = new Cluster({ cluster: { name: 'story', size: 1 }, nodes: { a: {}, b: {} }, all: {} }).startAll();
     cluster.runTo(3000).transcript.take();
-    const told = cluster.runTo(30_000).transcript.take();
-    expect(told.split('\n').filter((line) => line.includes('LEADER'))).toEqual([]);
+    const transcript = cluster.runTo(30_000).transcript.take();
+    expect(transcript.split('\n').filter((line) => line.includes('LEADER'))).toEqual([]);
   });
 
-  test('are over once the surplus was silent for electionTimeoutMax: then it asks, and campaigns, again', () => {
+  test('a node campaigns again once the surplus voter has been silent for electionTimeoutMax', () => {
     const node = amongSurplusVoters();
     node.wakesUntil(900);
     for (const voter of ['b', 'c']) node.hears(preVoteRefusal({ term: 4, voter, round: 99 }));
@@ -157,7 +158,7 @@ describe('rule 3: more voters alive than the size', () => {
     ]);
   });
 
-  test('are over even if nobody at all was heard since', () => {
+  test('a surplus of voters expires even if the node receives no further message', () => {
     const node = amongSurplusVoters();
     node.wakesUntil(1700);
     expect(node.hears(preVoteGrant({ term: 5, voter: 'b', round: lastRound(node) })).map(({ kind }) => kind)).toEqual([
@@ -167,7 +168,7 @@ describe('rule 3: more voters alive than the size', () => {
     ]);
   });
 
-  test('are not seen in a voter and its replacement, one after the other', () => {
+  test('a voter and its later replacement are not reported as a surplus', () => {
     const node = started(THREE);
     node.at(100).hears(preVoteRequest({ term: 5, candidate: 'b' }));
     node.at(100).hears(preVoteRequest({ term: 5, candidate: 'c' }));
@@ -177,11 +178,11 @@ describe('rule 3: more voters alive than the size', () => {
     expect(effects.filter(({ kind }) => kind === 'report')).toEqual([]);
   });
 
-  test('cannot be where voters are listed: a surplus one is not listened to', () => {
-    const chief = leader();
+  test('with a voter list, a leader reports extra voters as unlisted and keeps leading', () => {
+    const leaderNode = leader();
     for (const nowMs of [510, 520, 530]) {
       for (const voter of ['x', 'y', 'z']) {
-        expect(chief.at(nowMs).hears(heartbeatResponse({ term: 5, voter }))).toEqual([
+        expect(leaderNode.at(nowMs).hears(heartbeatResponse({ term: 5, voter }))).toEqual([
           report(
             'UNLISTED_VOTER',
             `"${voter}" takes part in cluster test and is not one of cluster.voters (a, b, c): ${NOT_LISTENED_TO}`,
@@ -189,18 +190,18 @@ describe('rule 3: more voters alive than the size', () => {
         ]);
       }
     }
-    expect(chief.isLeader).toBe(true);
+    expect(leaderNode.isLeader).toBe(true);
   });
 });
 
-describe('rule 3: who is not listed is heard in nothing', () => {
+describe('rule 3: messages from unlisted nodes', () => {
   test.each([
     ['a heartbeat', heartbeat({ term: 9, leader: 'x', round: 9 })],
     ['a vote request', voteRequest({ term: 9, candidate: 'x' })],
     ['a pre-vote request', preVoteRequest({ term: 9, candidate: 'x' })],
-    ['an answer to a heartbeat', heartbeatResponse({ term: 9, voter: 'x' })],
-    ['a refusal with a newer term', voteRefusal({ term: 9, voter: 'x' })],
-  ])('%s', (_name, message) => {
+    ['a heartbeat response', heartbeatResponse({ term: 9, voter: 'x' })],
+    ['a rejection with a newer term', voteRefusal({ term: 9, voter: 'x' })],
+  ])('%s from an unlisted node is reported and ignored', (_name, message) => {
     const node = follower();
     expect(node.hears(message)).toEqual([
       report(
@@ -212,7 +213,7 @@ describe('rule 3: who is not listed is heard in nothing', () => {
   });
 });
 
-/** The round of the pre-vote that it asks next. */
+/** Advances to the node's next pre-vote request, and returns its round. */
 function lastRound(node: Subject): number {
   const [request] = node.at(node.nextDeadlineMs).wakes();
   if (request?.kind !== 'broadcast' || request.message.kind !== 'preVoteRequest') throw new Error('asks nobody');

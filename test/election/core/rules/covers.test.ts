@@ -1,9 +1,9 @@
 // The election of a hosted group, on the beats of its host (docs/internals/groups.md, rules G5 to G8).
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../../../src/base/names.js';
-import { leaseViolationAmong } from '../../../host/core/covers/cover-host.js';
-import { type ElectorNetwork, electorsOf } from '../../../host/core/covers/network.js';
-import { change, heartbeat, LEASE_MS, leaderKnown, preVoteRefusal, preVoteRequest, send } from '../electors.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import { leaseViolationAmong } from '../../../host/core/covers/cover-host.ts';
+import { type ElectorNetwork, electorsOf } from '../../../host/core/covers/network.ts';
+import { change, heartbeat, LEASE_MS, leaderKnown, preVoteRefusal, preVoteRequest, send } from '../electors.ts';
 
 const LOST = Number.POSITIVE_INFINITY;
 
@@ -15,7 +15,7 @@ function run(network: ElectorNetwork, forMs: number): ElectorNetwork {
   });
 }
 
-/** At 1,000 ms, `a` sleeps in term 2, and its last beat has just been answered. */
+/** At 1,000 ms, `a` sleeps in term 2, and its last beat has just been acknowledged. */
 function asleep(voters = 'abc') {
   const network = run(electorsOf(voters), 1_000);
   const a = network.host('a');
@@ -32,16 +32,19 @@ const electionMessages = ({ sent }: ElectorNetwork) => sent.filter(({ message })
 const at = (nowMs: number) => ({ nowMs, wallMs: nowMs });
 
 describe('an idle group', () => {
-  test.each(['a', 'ab', 'abc', 'abcde'])('of the voters %s keeps its lease without a message or a timer', (voters) => {
-    const { network, a } = asleep(voters);
-    run(network, 1_000);
-    expect([electionMessages(network), a.elector.lease?.endMs]).toEqual([[], 2_000 + LEASE_MS]);
-    for (const { elector } of network.hosts) {
-      expect(elector.handle({ kind: 'deadline', ...at(2_000) })).toEqual({ effects: [], nextDeadlineMs: Infinity });
-    }
-  });
+  test.each(['a', 'ab', 'abc', 'abcde'])(
+    'an idle group of voters %s keeps its lease without election messages or timers',
+    (voters) => {
+      const { network, a } = asleep(voters);
+      run(network, 1_000);
+      expect([electionMessages(network), a.elector.lease?.endMs]).toEqual([[], 2_000 + LEASE_MS]);
+      for (const { elector } of network.hosts) {
+        expect(elector.handle({ kind: 'deadline', ...at(2_000) })).toEqual({ effects: [], nextDeadlineMs: Infinity });
+      }
+    },
+  );
 
-  test('falls asleep on links that are slower than the heartbeat interval, and stays so', () => {
+  test('an idle group falls asleep and stays asleep when link latency exceeds the heartbeat interval', () => {
     const network = run(electorsOf('abc'), 100);
     expect(network.host('a')).toMatchObject({ isAsleep: false, elector: { state: 'LEADER' } });
     network.delayOf = () => 130;
@@ -50,7 +53,7 @@ describe('an idle group', () => {
     expect([network.hosts.filter(({ isAsleep }) => isAsleep).length, electionMessages(network)]).toEqual([1, []]);
   });
 
-  test('stays awake while a follower may not rest', () => {
+  test('an idle group stays awake while a follower may not rest', () => {
     const network = electorsOf('abc');
     const [a, c] = [network.host('a'), network.host('c')];
     c.mayRest = false;
@@ -59,7 +62,7 @@ describe('an idle group', () => {
     expect([a.leadsAt(1_000), a.isAsleep, c.elector.isCovering]).toEqual([true, false, false]);
   });
 
-  test('sleeps again without a host that is down, and names another successor first', () => {
+  test('a group whose designated successor is unreachable designates another, and sleeps again', () => {
     const { network, a } = asleep();
     expect(a.elector.heir).toBe('b');
     isolate(network, 'b');
@@ -69,8 +72,8 @@ describe('an idle group', () => {
   });
 });
 
-describe('a follower that covers', () => {
-  test('rejects a candidate until an election timeout after the last beat', () => {
+describe('a covering follower', () => {
+  test('a covering follower rejects a candidate until an election timeout after the last beat', () => {
     const { elector } = asleep().network.host('b');
     const message = preVoteRequest({ term: 3, candidate: 'c' });
     expect(elector.handle({ kind: 'message', message, grantVote: true, ...at(1_200) }).effects).toEqual([
@@ -78,7 +81,7 @@ describe('a follower that covers', () => {
     ]);
   });
 
-  test('takes over an election timeout after the last beat, if it is the successor', () => {
+  test('a covering designated successor takes over one election timeout after the last beat', () => {
     const { network, a } = asleep();
     isolate(network, 'a');
     run(network, 499);
@@ -86,7 +89,7 @@ describe('a follower that covers', () => {
     expect(run(network, 2).host('b').leadsAt(1_501)).toBe(true);
   });
 
-  test('ends its cover when its priority changes, and the leader learns the new one', () => {
+  test('a follower ends its cover when its priority changes, and the leader learns the new priority', () => {
     const { network, a } = asleep();
     const b = network.host('b');
     b.tell({ kind: 'canLead', canLead: false }, 1_000);
@@ -96,7 +99,7 @@ describe('a follower that covers', () => {
   });
 
   test.each([1, 2])(
-    'gives no new cover for a delayed heartbeat of term %i, whose sender learns no priority',
+    'a follower gives no new cover for a delayed heartbeat of term %i, whose sender does not learn its priority',
     (term) => {
       const b = asleep().network.host('b');
       b.tell({ kind: 'canLead', canLead: false }, 1_000);
@@ -106,7 +109,7 @@ describe('a follower that covers', () => {
     },
   );
 
-  test.each(['host', 'replica'] as const)('is followed up after a restart of its %s, in the same term', (what) => {
+  test.each(['host', 'replica'] as const)('a follower covers again in the same term after its %s restarts', (what) => {
     const { network, a } = asleep();
     network.host('b').restart(what, 1_000);
     run(network, 2_000);
@@ -121,7 +124,7 @@ describe('a sleeping leader', () => {
     after: 0,
   });
 
-  test('wakes with a heartbeat when it has work, keeps its lease, and numbers the beats as rounds', () => {
+  test('a sleeping leader with work wakes with a heartbeat, keeps its lease, and counts the beats as rounds', () => {
     const { elector } = asleep().a;
     expect(elector.handle({ kind: 'covers', mayRest: false, ...at(1_050) })).toEqual({
       effects: [wakingHeartbeat(11)],
@@ -135,7 +138,7 @@ describe('a sleeping leader', () => {
     ]);
   });
 
-  test('wakes for a candidate, whom it rejects', () => {
+  test('a sleeping leader wakes on a pre-vote request, and rejects it', () => {
     const { elector } = asleep().a;
     const message = preVoteRequest({ term: 3, candidate: 'c' });
     expect(elector.handle({ kind: 'message', message, grantVote: true, ...at(1_050) }).effects).toEqual([
@@ -144,7 +147,7 @@ describe('a sleeping leader', () => {
     ]);
   });
 
-  test('loses its lease by wall time too, and does not wake', () => {
+  test('a sleeping leader whose lease expires by wall time steps down without sending a heartbeat', () => {
     const { elector } = asleep().a;
     const suspended = { nowMs: 1_001, wallMs: 1_000 + LEASE_MS };
     expect(elector.isLeader(suspended)).toBe(false);
@@ -154,14 +157,14 @@ describe('a sleeping leader', () => {
     ]);
   });
 
-  test('transfers leadership at once, and its successor sleeps in turn', () => {
+  test('a sleeping leader transfers leadership at once, and its successor then sleeps too', () => {
     const { network, a } = asleep();
     a.tell({ kind: 'transfer', to: parseNodeId('c') }, 1_000);
     expect(run(network, 1).host('c').leadsAt(1_001)).toBe(true);
     expect(run(network, 500).host('c').elector.heartbeats?.sleep?.covered).toEqual(['a', 'b']);
   });
 
-  test('of five voters counts its lease from the second newest beat', () => {
+  test('a sleeping leader of five voters counts its lease from the second newest acknowledged beat', () => {
     const { network, a } = asleep('abcde');
     isolate(network, 'de');
     run(network, 100);
@@ -172,7 +175,7 @@ describe('a sleeping leader', () => {
     expect(a.elector.state).toBe('FOLLOWER');
   });
 
-  test('that is the only voter loses its lease when its host is paused for that long', () => {
+  test('a sleeping sole voter loses its lease when its host is paused for the lease duration', () => {
     const { network, a } = asleep('a');
     network.nowMs += Math.ceil(LEASE_MS);
     run(network, 1);

@@ -1,4 +1,4 @@
-// `handle` names the next deadline. Being woken early, or late, is harmless (docs/internals/election.md, section 2).
+// `handle` returns the next deadline. Waking early or late is harmless (docs/internals/election.md, section 2).
 import { describe, expect, test } from 'vitest';
 import {
   broadcast,
@@ -15,11 +15,11 @@ import {
   preVoteRequest,
   type Subject,
   started,
-} from '../electors.js';
+} from '../electors.ts';
 
 const states: readonly [string, () => Subject, number][] = [
   ['a follower', () => follower(), 1100],
-  ['an heir', () => follower({ heir: 'a' }), 1000],
+  ['a designated successor', () => follower({ heir: 'a' }), 1000],
   ['a pre-candidate', () => preCandidate(), 505],
   ['a candidate', () => candidate(), 515],
   ['a winner without a lease', () => elected(), 600],
@@ -27,29 +27,29 @@ const states: readonly [string, () => Subject, number][] = [
 ];
 
 describe.each(states)('%s', (_name, make, nextDeadlineMs) => {
-  test(`waits for ${nextDeadlineMs}`, () => {
+  test(`the next deadline is at ${nextDeadlineMs}`, () => {
     expect(make().nextDeadlineMs).toBe(nextDeadlineMs);
   });
 
-  test('that is woken early has nothing to do, and still waits for the same', () => {
+  test('waking a node early has no effects and leaves its deadline unchanged', () => {
     const node = make().at(501);
     expect(node.wakes()).toEqual([]);
     expect(node.nextDeadlineMs).toBe(nextDeadlineMs);
   });
 
-  test('that is woken on time waits for something later', () => {
+  test('waking a node on time moves its deadline forward', () => {
     const node = make();
     node.at(nextDeadlineMs).wakes();
     expect(node.nextDeadlineMs).toBeGreaterThan(nextDeadlineMs);
   });
 
-  test('that is woken a minute late does what is due, once, and waits for something later', () => {
+  test('waking a node a minute late causes no burst of effects, and sets a deadline in the future', () => {
     const node = make().at(60_500);
     expect(node.wakes().length).toBeLessThanOrEqual(4);
     expect(node.nextDeadlineMs).toBeGreaterThan(60_500);
   });
 
-  test('that is closed waits for nothing, and does nothing any more', () => {
+  test('a closed node has no deadline, and ignores heartbeats and a second close', () => {
     const node = make();
     node.closes();
     expect(node.nextDeadlineMs).toBe(Number.POSITIVE_INFINITY);
@@ -61,19 +61,19 @@ describe.each(states)('%s', (_name, make, nextDeadlineMs) => {
 });
 
 describe('deadlines', () => {
-  test("a leader's lease is one: as soon as it is earlier than the next heartbeat", () => {
-    const chief = leader();
-    chief.wakesUntil(900);
-    expect(chief.nextDeadlineMs).toBe(500 + LEASE_MS);
+  test("a leader's next deadline is the end of its lease if that precedes the next heartbeat", () => {
+    const leaderNode = leader();
+    leaderNode.wakesUntil(900);
+    expect(leaderNode.nextDeadlineMs).toBe(500 + LEASE_MS);
   });
 
-  test('of a former role are over', () => {
+  test('the deadlines of a former role are cancelled', () => {
     const former = leader();
     former.hears(heartbeat({ term: 6, leader: 'c' }));
     expect(former.wakesUntil(1099)).toEqual([]);
   });
 
-  test('that are due together are taken in one input', () => {
+  test('deadlines that are due together are handled in one input', () => {
     const node = started({ isNew: true, term: 0 });
     node.wakesUntil(99);
     expect(
@@ -86,26 +86,26 @@ describe('deadlines', () => {
 });
 
 describe('an event loop that was blocked for longer than the lease', () => {
-  test('the loss is told whatever comes first, an answer that would have prolonged the lease included', () => {
-    const chief = leader();
-    chief.wakesUntil(600);
-    const answer = heartbeatResponse({ term: 5, voter: 'b', round: 2 });
-    expect(chief.at(1200).hears(answer)).toEqual([
+  test('a leader whose lease has expired steps down even if its next input is a heartbeat response', () => {
+    const leaderNode = leader();
+    leaderNode.wakesUntil(600);
+    const response = heartbeatResponse({ term: 5, voter: 'b', round: 2 });
+    expect(leaderNode.at(1200).hears(response)).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'leaseExpired'),
       leaderKnown(undefined, 5),
     ]);
   });
 
-  test('the loss has its own reason, even if the same input begins something new', () => {
-    const chief = leader();
-    expect(chief.at(1200).campaigns()).toEqual([
+  test('the loss of leadership has the reason leaseExpired even if the same input starts a pre-vote', () => {
+    const leaderNode = leader();
+    expect(leaderNode.at(1200).campaigns()).toEqual([
       change('LEADER', 'PRE_CANDIDATE', 5, 'leaseExpired'),
       broadcast(preVoteRequest({ term: 6, candidate: 'a', round: 3 })),
       leaderKnown(undefined, 5),
     ]);
   });
 
-  test('a follower that hears its pending heartbeats before its timer makes no false election', () => {
+  test('a follower that receives a pending heartbeat before its overdue timer starts no election', () => {
     const node = follower();
     node.at(1600).hears(heartbeat({ term: 5, leader: 'b', round: 9 }));
     expect(node.wakes()).toEqual([]);

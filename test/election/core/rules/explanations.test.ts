@@ -1,6 +1,6 @@
-// The elector explains itself for tracing: the refusals of rules 1, 3, 4, 7 and 13, and the round trips of rule 8.
+// What the elector exposes for tracing: rejection reasons (rules 1, 3, 4, 7 and 13) and round-trip times (rule 8).
 import { describe, expect, test } from 'vitest';
-import type { PreVoteRequest, VoteRequest } from '../../../../src/base/messages.js';
+import type { PreVoteRequest, VoteRequest } from '../../../../src/base/messages.ts';
 import {
   elected,
   follower,
@@ -13,9 +13,9 @@ import {
   started,
   voteRequest,
   wordToOwnId,
-} from '../electors.js';
+} from '../electors.ts';
 
-/** At 500, free to vote; has voted for b in term 5. */
+/** A voter at 500, past its startup wait, that has voted for b in term 5. */
 function voted(): Subject {
   const voter = started().at(500);
   voter.hears(voteRequest({ term: 5, candidate: 'b' }));
@@ -34,7 +34,7 @@ function duplicated(): Subject {
   return voter;
 }
 
-describe('why a request is refused', () => {
+describe('the reason for a rejection', () => {
   const cases: readonly (readonly [
     why: string,
     voter: () => Subject,
@@ -55,33 +55,36 @@ describe('why a request is refused', () => {
     ['position', preCandidate, preVoteRequest({ term: 5, candidate: 'b' }), false],
   ];
 
-  test.each(cases)('%s: said beforehand, and then it is refused', (why, make, request, grantVote) => {
-    const voter = make();
-    expect(voter.elector.refusalOf(request, grantVote, voter.instant)).toBe(why);
-    expect(answersTo(voter, request, grantVote)).toEqual([false]);
-  });
+  test.each(cases)(
+    'refusalOf() predicts the reason %s, and the request is then rejected',
+    (why, make, request, grantVote) => {
+      const voter = make();
+      expect(voter.elector.refusalOf(request, grantVote, voter.instant)).toBe(why);
+      expect(responsesTo(voter, request, grantVote)).toEqual([false]);
+    },
+  );
 
   test.each([
-    ['a free voter', preCandidate, voteRequest({ term: 5 })],
-    ['a free voter, asked first', preCandidate, preVoteRequest({ term: 5 })],
-    ['who has voted for the same candidate', voted, voteRequest({ term: 5 })],
-    ['who follows, asked in the name of the outgoing leader', follower, voteRequest({ term: 6, transferTerm: 5 })],
-  ] as const)('nothing: %s grants', (_who, make, request) => {
+    ['a voter that is free to vote', preCandidate, voteRequest({ term: 5 })],
+    ['a voter that is free to pre-vote', preCandidate, preVoteRequest({ term: 5 })],
+    ['a voter that has voted for the same candidate', voted, voteRequest({ term: 5 })],
+    ['a follower in a leadership transfer', follower, voteRequest({ term: 6, transferTerm: 5 })],
+  ] as const)('refusalOf() gives no reason when %s grants the request', (_who, make, request) => {
     const voter = make();
     expect(voter.elector.refusalOf(request, true, voter.instant)).toBeUndefined();
-    expect(answersTo(voter, request, true)).toEqual([true]);
+    expect(responsesTo(voter, request, true)).toEqual([true]);
   });
 
-  test('to ask for it changes nothing', () => {
-    const [asked, unasked] = [follower(), follower()];
+  test('calling refusalOf() changes neither the response nor the next deadline', () => {
+    const [queried, control] = [follower(), follower()];
     const request = voteRequest({ term: 9, candidate: 'c' });
-    asked.elector.refusalOf(request, true, asked.instant);
-    expect(asked.hears(request)).toEqual(unasked.hears(request));
-    expect(asked.nextDeadlineMs).toBe(unasked.nextDeadlineMs);
+    queried.elector.refusalOf(request, true, queried.instant);
+    expect(queried.hears(request)).toEqual(control.hears(request));
+    expect(queried.nextDeadlineMs).toBe(control.nextDeadlineMs);
   });
 });
 
-function answersTo(voter: Subject, request: VoteRequest | PreVoteRequest, grantVote: boolean): readonly boolean[] {
+function responsesTo(voter: Subject, request: VoteRequest | PreVoteRequest, grantVote: boolean): readonly boolean[] {
   return voter
     .hears(request, { grantVote })
     .flatMap((effect) =>
@@ -89,43 +92,43 @@ function answersTo(voter: Subject, request: VoteRequest | PreVoteRequest, grantV
     );
 }
 
-describe('how long a heartbeat was under way', () => {
-  const answer = heartbeatResponse({ term: 5, voter: 'b', round: 1 });
+describe('the round-trip time of a heartbeat', () => {
+  const firstResponse = heartbeatResponse({ term: 5, voter: 'b', round: 1 });
 
-  test('from when it was sent to its answer', () => {
-    const chief = elected().at(503.5);
-    expect(chief.elector.roundTripMs(answer, chief.instant)).toBe(3.5);
+  test('the round-trip time runs from sending a heartbeat to receiving its response', () => {
+    const leaderNode = elected().at(503.5);
+    expect(leaderNode.elector.roundTripMs(firstResponse, leaderNode.instant)).toBe(3.5);
   });
 
-  test('for each voter', () => {
-    const chief = elected().at(503);
-    chief.hears(answer);
+  test('the round-trip time is measured for each voter', () => {
+    const leaderNode = elected().at(503);
+    leaderNode.hears(firstResponse);
     const other = heartbeatResponse({ term: 5, voter: 'c', round: 1 });
-    expect(chief.elector.roundTripMs(other, chief.instant)).toBe(3);
+    expect(leaderNode.elector.roundTripMs(other, leaderNode.instant)).toBe(3);
   });
 
-  test('is not told of an answer that comes a second time, or was overtaken', () => {
-    const chief = elected();
-    chief.wakesUntil(600);
-    chief.hears(heartbeatResponse({ term: 5, voter: 'b', round: 2 }));
-    chief.at(900);
+  test('a duplicate or reordered response has no round-trip time', () => {
+    const leaderNode = elected();
+    leaderNode.wakesUntil(600);
+    leaderNode.hears(heartbeatResponse({ term: 5, voter: 'b', round: 2 }));
+    leaderNode.at(900);
     for (const round of [1, 2]) {
       expect(
-        chief.elector.roundTripMs(heartbeatResponse({ term: 5, voter: 'b', round }), chief.instant),
+        leaderNode.elector.roundTripMs(heartbeatResponse({ term: 5, voter: 'b', round }), leaderNode.instant),
       ).toBeUndefined();
     }
   });
 
   test.each([
     ['of another term', heartbeatResponse({ term: 4, voter: 'b', round: 1 })],
-    ['to a heartbeat that never was', heartbeatResponse({ term: 5, voter: 'b', round: 2 })],
-    ['of nobody in the cluster', heartbeatResponse({ term: 5, voter: 'z', round: 1 })],
-  ])('is not told of an answer %s', (_what, response) => {
-    const chief = elected().at(503);
-    expect(chief.elector.roundTripMs(response, chief.instant)).toBeUndefined();
+    ['to a heartbeat that was never sent', heartbeatResponse({ term: 5, voter: 'b', round: 2 })],
+    ['from an unlisted node', heartbeatResponse({ term: 5, voter: 'z', round: 1 })],
+  ])('a response %s has no round-trip time', (_what, response) => {
+    const leaderNode = elected().at(503);
+    expect(leaderNode.elector.roundTripMs(response, leaderNode.instant)).toBeUndefined();
   });
 
-  test('is not told by who does not lead', () => {
+  test('a follower measures no round-trip time', () => {
     const voter = follower();
     expect(
       voter.elector.roundTripMs(heartbeatResponse({ term: 5, voter: 'c', round: 1 }), voter.instant),

@@ -1,4 +1,4 @@
-// Rule 10.
+// Rule 10, designated successor (the `heir` field of a heartbeat).
 import { describe, expect, test } from 'vitest';
 import {
   broadcast,
@@ -18,97 +18,99 @@ import {
   timeoutNow,
   voteGrant,
   voteRequest,
-} from '../electors.js';
+} from '../electors.ts';
 
-const beat = (round: number, heir?: string) => broadcast(heartbeat({ term: 5, leader: 'a', round, heir }));
-const answer = (voter: string, round: number, priority = 1) => heartbeatResponse({ term: 5, voter, round, priority });
+const heartbeatOf = (round: number, heir?: string) => broadcast(heartbeat({ term: 5, leader: 'a', round, heir }));
+const response = (voter: string, round: number, priority = 1) => heartbeatResponse({ term: 5, voter, round, priority });
 
-/** The heir that the next heartbeat names. */
-function nextHeir(chief: Subject): string | undefined {
-  const [effect] = chief.wakesUntil(chief.nextDeadlineMs);
+/** The designated successor that the next heartbeat names. */
+function nextSuccessor(leaderNode: Subject): string | undefined {
+  const [effect] = leaderNode.wakesUntil(leaderNode.nextDeadlineMs);
   if (effect?.kind !== 'broadcast' || effect.message.kind !== 'heartbeat') throw new Error('no heartbeat is due');
   return effect.message.heir;
 }
 
-describe('rule 10: heartbeats name one voter, the heir', () => {
-  test('nobody before anybody has answered', () => {
-    expect(elected().wakesUntil(600)).toEqual([beat(2)]);
+describe('rule 10: heartbeats name one voter as the designated successor', () => {
+  test('heartbeats name no designated successor before any voter has responded', () => {
+    expect(elected().wakesUntil(600)).toEqual([heartbeatOf(2)]);
   });
 
-  test('who answers', () => {
-    expect(leader().wakesUntil(600)).toEqual([beat(2, 'b')]);
+  test('a voter that responds becomes the designated successor', () => {
+    expect(leader().wakesUntil(600)).toEqual([heartbeatOf(2, 'b')]);
   });
 
-  test('of those that answer freshest, the one with the highest priority', () => {
-    const chief = elected();
-    chief.hears(answer('b', 1, 3));
-    chief.hears(answer('c', 1, 7));
-    expect(chief.wakesUntil(600)).toEqual([beat(2, 'c')]);
+  test('the leader designates the highest priority among the most responsive voters', () => {
+    const leaderNode = elected();
+    leaderNode.hears(response('b', 1, 3));
+    leaderNode.hears(response('c', 1, 7));
+    expect(leaderNode.wakesUntil(600)).toEqual([heartbeatOf(2, 'c')]);
   });
 
-  test('a voter that falls behind loses it, whatever its priority', () => {
-    const chief = elected();
-    chief.hears(answer('b', 1, 3));
-    chief.hears(answer('c', 1, 7));
-    chief.wakesUntil(600);
-    chief.hears(answer('b', 2, 3));
-    // One round of grace: c's answer to round 2 may still be on its way.
-    expect(nextHeir(chief)).toBe('c');
-    chief.hears(answer('b', 3, 3));
-    expect(nextHeir(chief)).toBe('b');
+  test('a voter that falls behind is no longer the designated successor, whatever its priority', () => {
+    const leaderNode = elected();
+    leaderNode.hears(response('b', 1, 3));
+    leaderNode.hears(response('c', 1, 7));
+    leaderNode.wakesUntil(600);
+    leaderNode.hears(response('b', 2, 3));
+    // One round of grace: c's response to round 2 may still be in flight.
+    expect(nextSuccessor(leaderNode)).toBe('c');
+    leaderNode.hears(response('b', 3, 3));
+    expect(nextSuccessor(leaderNode)).toBe('b');
   });
 
   test('a delayed response does not bring back an earlier priority', () => {
-    const chief = elected();
-    chief.wakesUntil(600);
-    chief.hears(answer('b', 2, 3));
-    chief.hears(answer('c', 2, 7));
-    chief.hears(answer('c', 1, 1));
-    expect(nextHeir(chief)).toBe('c');
+    const leaderNode = elected();
+    leaderNode.wakesUntil(600);
+    leaderNode.hears(response('b', 2, 3));
+    leaderNode.hears(response('c', 2, 7));
+    leaderNode.hears(response('c', 1, 1));
+    expect(nextSuccessor(leaderNode)).toBe('c');
   });
 
-  test('among equals it stays where it is', () => {
-    const chief = elected();
-    chief.hears(answer('c', 1));
-    chief.wakesUntil(600);
-    chief.hears(answer('b', 2));
-    chief.hears(answer('c', 2));
-    expect(nextHeir(chief)).toBe('c');
+  test('the leader keeps its designated successor when another voter is equally good', () => {
+    const leaderNode = elected();
+    leaderNode.hears(response('c', 1));
+    leaderNode.wakesUntil(600);
+    leaderNode.hears(response('b', 2));
+    leaderNode.hears(response('c', 2));
+    expect(nextSuccessor(leaderNode)).toBe('c');
   });
 
-  test('all who could take over are known, the best first', () => {
-    const chief = elected();
-    chief.hears(answer('c', 1, 7));
-    chief.hears(answer('b', 1, 9));
-    expect(chief.elector.heirs()).toEqual(['b', 'c']);
+  test('a leader lists all possible successors, best first, and a follower lists none', () => {
+    const leaderNode = elected();
+    leaderNode.hears(response('c', 1, 7));
+    leaderNode.hears(response('b', 1, 9));
+    expect(leaderNode.elector.heirs()).toEqual(['b', 'c']);
     expect(follower().elector.heirs()).toEqual([]);
   });
 
-  test("the voter's answer carries its priority", () => {
+  test("a heartbeat response carries the voter's priority", () => {
     expect(follower({ priority: 42 }).hears(heartbeat({ term: 5, leader: 'b', round: 3 }))).toEqual([
       send('b', heartbeatResponse({ term: 5, voter: 'a', round: 3, priority: 42 })),
     ]);
   });
 });
 
-describe('rule 10: on silence', () => {
-  test('the heir campaigns at electionTimeoutMin', () => {
-    const heir = follower({ heir: 'a', draw: 0.99 });
-    expect(heir.nextDeadlineMs).toBe(1000);
-    expect(heir.wakesUntil(1000).map(({ kind }) => kind)).toEqual(['broadcast', 'stateChange', 'leaderChange']);
+describe('rule 10: when the leader falls silent', () => {
+  test('the designated successor starts a pre-vote after electionTimeoutMin', () => {
+    const successor = follower({ heir: 'a', draw: 0.99 });
+    expect(successor.nextDeadlineMs).toBe(1000);
+    expect(successor.wakesUntil(1000).map(({ kind }) => kind)).toEqual(['broadcast', 'stateChange', 'leaderChange']);
   });
 
-  test('and asks nobody that has promised for longer: its own promise ends at that instant', () => {
-    const heir = follower({ heir: 'a' });
-    heir.wakesUntil(1000);
-    expect(heir.hears(preVoteGrant({ term: 6, voter: 'c', round: 1 })).map(({ kind }) => kind)).toContain('persist');
+  test('the designated successor can campaign as soon as it times out, because its own lease grant expires then', () => {
+    const successor = follower({ heir: 'a' });
+    successor.wakesUntil(1000);
+    expect(successor.hears(preVoteGrant({ term: 6, voter: 'c', round: 1 })).map(({ kind }) => kind)).toContain(
+      'persist',
+    );
   });
 
   test.each([
     [0, 1100],
     [0.5, 1350],
   ])(
-    'everyone else at random after electionTimeoutMin + heartbeatInterval: when the draw is %d at %d',
+    'other voters wait electionTimeoutMin, a heartbeat interval and a random time: draw %d times out at %d',
     (drawn, atMs) => {
       let draw = 0;
       const node = follower({ heir: 'c', draw: () => draw });
@@ -118,44 +120,44 @@ describe('rule 10: on silence', () => {
     },
   );
 
-  test('a former heir is one like everyone else', () => {
+  test('a voter that is no longer the designated successor has the ordinary election timeout', () => {
     const node = follower({ heir: 'a' });
     node.hears(heartbeat({ term: 5, leader: 'b', round: 3, heir: 'c' }));
     expect(node.nextDeadlineMs).toBe(1100);
   });
 
-  test('nor is one an heir that has led since', () => {
-    const heir = follower({ heir: 'a' });
-    heir.hears(timeoutNow({ term: 5, leader: 'b' }));
-    heir.hears(voteGrant({ term: 6, voter: 'b', round: 1 }));
-    heir.hears(heartbeatResponse({ term: 6, voter: 'b', round: 1 }));
-    expect(heir.isLeader).toBe(true);
-    heir.wakesUntil(952);
-    heir.wakesUntil(heir.nextDeadlineMs);
-    expect(heir.elector.state).toBe('FOLLOWER');
-    expect(heir.nextDeadlineMs).toBe(heir.instant.nowMs + 600);
+  test('a voter that has led since its designation is no longer the designated successor', () => {
+    const successor = follower({ heir: 'a' });
+    successor.hears(timeoutNow({ term: 5, leader: 'b' }));
+    successor.hears(voteGrant({ term: 6, voter: 'b', round: 1 }));
+    successor.hears(heartbeatResponse({ term: 6, voter: 'b', round: 1 }));
+    expect(successor.isLeader).toBe(true);
+    successor.wakesUntil(952);
+    successor.wakesUntil(successor.nextDeadlineMs);
+    expect(successor.elector.state).toBe('FOLLOWER');
+    expect(successor.nextDeadlineMs).toBe(successor.instant.nowMs + 600);
   });
 
-  test('nor is one an heir that has voted for another since', () => {
+  test('a voter that has voted for another node since its designation is no longer the designated successor', () => {
     const node = follower({ heir: 'a' }).at(1000);
     node.hears(voteRequest({ term: 6, candidate: 'c' }));
     expect(node.nextDeadlineMs).toBe(1600);
   });
 });
 
-describe('rule 10: priority only ever biases time', () => {
-  test('the lowest priority campaigns and leads like any other', () => {
+describe('rule 10: priority decides the order, not eligibility', () => {
+  test('a voter with priority 1 can campaign and lead', () => {
     expect(leader({ priority: 1 }).isLeader).toBe(true);
   });
 
-  test('a voter votes for one of lower priority than its own', () => {
+  test('a voter with the highest priority still votes for another candidate', () => {
     const voter = started({ priority: 255 }).at(500);
     expect(voter.hears(voteRequest({ term: 5, candidate: 'c' })).map(({ kind }) => kind)).toEqual(['persist', 'send']);
   });
 });
 
-describe('rule 10: priority 0 is a witness', () => {
-  test('which votes', () => {
+describe('rule 10: a voter with priority 0 is a witness', () => {
+  test('a witness votes', () => {
     const witness = started({ priority: 0 }).at(500);
     expect(witness.hears(voteRequest({ term: 5, candidate: 'c' }))).toEqual([
       persist(5, 'c'),
@@ -163,35 +165,35 @@ describe('rule 10: priority 0 is a witness', () => {
     ]);
   });
 
-  test('never campaigns on silence, but forgets the leader', () => {
+  test('a witness forgets a silent leader, but does not campaign', () => {
     const witness = follower({ priority: 0 });
     expect(witness.wakesUntil(60_000)).toEqual([leaderKnown(undefined, 5)]);
   });
 
-  test('nor when asked to', () => {
+  test('a witness does not campaign on request or on TimeoutNow', () => {
     expect(follower({ priority: 0 }).campaigns()).toEqual([leaderKnown(undefined, 5)]);
     expect(follower({ priority: 0 }).hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
   });
 
-  test('is no heir', () => {
-    const chief = elected();
-    chief.hears(answer('b', 1, 0));
-    expect(chief.isLeader).toBe(true);
-    expect(chief.wakesUntil(600)).toEqual([beat(2)]);
-    expect(chief.mayHandOver()).toBe(false);
+  test('a witness counts toward the lease, but is never the designated successor', () => {
+    const leaderNode = elected();
+    leaderNode.hears(response('b', 1, 0));
+    expect(leaderNode.isLeader).toBe(true);
+    expect(leaderNode.wakesUntil(600)).toEqual([heartbeatOf(2)]);
+    expect(leaderNode.mayHandOver()).toBe(false);
   });
 
-  test('and the heir among others is chosen as though it were not there, however fresh it is', () => {
-    const chief = elected();
-    chief.hears(answer('c', 1, 1));
-    chief.wakesUntil(800);
-    chief.hears(answer('b', 4, 0));
-    expect(nextHeir(chief)).toBe('c');
+  test('a more responsive witness does not affect the choice of the designated successor', () => {
+    const leaderNode = elected();
+    leaderNode.hears(response('c', 1, 1));
+    leaderNode.wakesUntil(800);
+    leaderNode.hears(response('b', 4, 0));
+    expect(nextSuccessor(leaderNode)).toBe('c');
   });
 });
 
 describe('a campaign on request', () => {
-  test('asks as though the election timeout had passed', () => {
+  test('a follower that is asked to campaign starts a pre-vote at once', () => {
     expect(follower().at(600).campaigns()).toEqual([
       broadcast(preVoteRequest({ term: 6, candidate: 'a', round: 1 })),
       change('FOLLOWER', 'PRE_CANDIDATE', 5, 'asked'),
@@ -199,7 +201,7 @@ describe('a campaign on request', () => {
     ]);
   });
 
-  test('is nothing to a leader', () => {
+  test('a leader ignores a request to campaign', () => {
     expect(leader().campaigns()).toEqual([]);
   });
 });

@@ -1,5 +1,5 @@
-// Nothing that arrives can crash a node, stop its timers or grow its memory (rule 15, interop mode). Malformed messages
-// are refused where they are decoded; these are messages that decode.
+// No input can crash a node, stop its timers or grow its memory (rule 15, interop mode). The decoder rejects malformed
+// messages, so these tests use well-formed ones.
 import { describe, expect, test } from 'vitest';
 import {
   broadcast,
@@ -19,26 +19,26 @@ import {
   timeoutNow,
   voteGrant,
   voteRequest,
-} from '../electors.js';
+} from '../electors.ts';
 
 const LAST = Number.MAX_SAFE_INTEGER;
 
-describe('the last term that is a safe integer', () => {
-  test('is followed', () => {
+describe('the last term, Number.MAX_SAFE_INTEGER', () => {
+  test('a node follows a leader of the last term', () => {
     const node = follower();
     node.hears(heartbeat({ term: LAST, leader: 'c' }));
     expect([node.elector.term, node.elector.leader]).toEqual([LAST, 'c']);
   });
 
-  test('can be won', () => {
-    const asker = preCandidate({ term: LAST - 1 });
-    expect(asker.hears(preVoteGrant({ term: LAST, voter: 'b', round: 1 }))).toContainEqual(persist(LAST, 'a'));
-    expect(asker.hears(voteGrant({ term: LAST, voter: 'b', round: 2 }))).toEqual([
+  test('a candidate can win the last term', () => {
+    const node = preCandidate({ term: LAST - 1 });
+    expect(node.hears(preVoteGrant({ term: LAST, voter: 'b', round: 1 }))).toContainEqual(persist(LAST, 'a'));
+    expect(node.hears(voteGrant({ term: LAST, voter: 'b', round: 2 }))).toEqual([
       broadcast(heartbeat({ term: LAST, leader: 'a' })),
     ]);
   });
 
-  test('is never left, neither wrapped nor passed: that there is no next one is reported', () => {
+  test('a node in the last term reports TERM_EXHAUSTED, and its term neither wraps nor grows', () => {
     const node = follower();
     node.hears(heartbeat({ term: LAST, leader: 'c', round: 1 }));
     expect(node.wakesUntil(1100)).toEqual([
@@ -50,7 +50,7 @@ describe('the last term that is a safe integer', () => {
   });
 });
 
-describe('nothing stops the timers', () => {
+describe('no message stops the timers', () => {
   const messages = [
     heartbeat({ term: 5, leader: 'b', round: LAST }),
     heartbeat({ term: 0, leader: 'b', round: 1 }),
@@ -66,8 +66,8 @@ describe('nothing stops the timers', () => {
     ['a candidate', candidate],
     ['a winner without a lease', elected],
     ['a leader', leader],
-    ['a node that starts', started],
-  ])('of %s', (_name, make) => {
+    ['a node that has just started', started],
+  ])('extreme terms and rounds do not stop the timers of %s', (_name, make) => {
     for (const message of messages) {
       const node = make();
       node.hears(message);

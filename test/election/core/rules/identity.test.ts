@@ -1,4 +1,4 @@
-// Rule 4, as far as the core goes: two live processes with one id. The log's owner is the log's business.
+// The core's part of rule 4: two live processes with one id. The vote file enforces its single owner itself.
 import { describe, expect, test } from 'vitest';
 import {
   candidate,
@@ -20,7 +20,7 @@ import {
   voteRefusal,
   voteRequest,
   wordToOwnId,
-} from '../electors.js';
+} from '../electors.ts';
 
 const OWN = 1001;
 const OTHER = 2001;
@@ -31,17 +31,17 @@ const DUPLICATE_FOUND = report(
 );
 const proof = (term: number) => wordToOwnId({ term, speaker: OTHER, heard: OWN });
 
-describe('rule 4: each start draws an incarnation, and says so to its own id', () => {
-  test('at once, and every heartbeat interval while votes have to wait anyway', () => {
+describe('rule 4: each start generates an incarnation, and sends a probe to its own id', () => {
+  test('a node probes its own id at startup, and at every heartbeat interval of the startup wait', () => {
     const node = new Subject();
     expect(node.start()).toEqual([]);
     expect(node.nextDeadlineMs).toBe(0);
     expect(node.wakes()).toEqual([send('a', wordToOwnId({ term: 4, speaker: OWN, heard: 0 }))]);
-    const words = node.wakesUntil(2000).filter((effect) => effect.kind === 'send' && effect.to === 'a');
-    expect(words).toHaveLength(5);
+    const probes = node.wakesUntil(2000).filter((effect) => effect.kind === 'send' && effect.to === 'a');
+    expect(probes).toHaveLength(5);
   });
 
-  test('its messages carry it', () => {
+  test("a vote response carries the voter's incarnation", () => {
     const voter = started({ incarnation: 4711 }).at(500);
     expect(voter.hears(voteRequest({ term: 4 }))).toEqual([
       persist(4, 'b'),
@@ -51,14 +51,14 @@ describe('rule 4: each start draws an incarnation, and says so to its own id', (
 });
 
 describe('rule 4: two live processes with one id are detected', () => {
-  test('a word to its own id is answered with what was heard, so that the other knows', () => {
+  test("a node responds to a probe by echoing the sender's incarnation", () => {
     const node = follower();
     expect(node.hears(wordToOwnId({ term: 0, speaker: OTHER, heard: 0 }))).toEqual([
       send('a', wordToOwnId({ term: 5, speaker: OWN, heard: OTHER })),
     ]);
   });
 
-  test('a word that repeats the present incarnation is proof: reported, and said back at once', () => {
+  test('a probe that echoes the current incarnation proves a duplicate: the node reports it and responds at once', () => {
     const node = follower();
     expect(node.hears(proof(0))).toEqual([DUPLICATE_FOUND]);
     expect(node.nextDeadlineMs).toBe(500);
@@ -66,32 +66,32 @@ describe('rule 4: two live processes with one id are detected', () => {
   });
 
   test.each([
-    ['its own heartbeat', heartbeat({ term: 5, leader: 'a', round: 9, incarnation: OTHER })],
-    ['its own vote request', voteRequest({ term: 6, candidate: 'a', incarnation: OTHER })],
-    ['its own pre-vote request', preVoteRequest({ term: 6, candidate: 'a', incarnation: OTHER })],
-    ['its own answer to a heartbeat', heartbeatResponse({ term: 5, voter: 'a', incarnation: OTHER })],
-  ])('%s from another incarnation is a suspicion, asked about and nothing else', (_name, message) => {
+    ['a heartbeat', heartbeat({ term: 5, leader: 'a', round: 9, incarnation: OTHER })],
+    ['a vote request', voteRequest({ term: 6, candidate: 'a', incarnation: OTHER })],
+    ['a pre-vote request', preVoteRequest({ term: 6, candidate: 'a', incarnation: OTHER })],
+    ['a heartbeat response', heartbeatResponse({ term: 5, voter: 'a', incarnation: OTHER })],
+  ])("%s with the node's id and another incarnation only triggers a probe", (_name, message) => {
     const node = follower();
     expect(node.hears(message)).toEqual([send('a', wordToOwnId({ term: 5, speaker: OWN, heard: OTHER }))]);
     expect(node.elector.term).toBe(5);
   });
 
-  test('its own words, heard back, are nothing', () => {
-    const chief = leader();
-    expect(chief.hears(heartbeat({ term: 5, leader: 'a', round: 1 }))).toEqual([]);
-    expect(chief.hears(voteRequest({ term: 5, candidate: 'a' }))).toEqual([]);
+  test('a node ignores echoes of its own messages', () => {
+    const leaderNode = leader();
+    expect(leaderNode.hears(heartbeat({ term: 5, leader: 'a', round: 1 }))).toEqual([]);
+    expect(leaderNode.hears(voteRequest({ term: 5, candidate: 'a' }))).toEqual([]);
   });
 
-  test('suspicions are answered once a heartbeat interval at most, so that two processes start no storm', () => {
+  test('a node responds to probes at most once per heartbeat interval, which prevents a message storm', () => {
     const node = follower();
-    const words = [];
+    const probes = [];
     for (let nowMs = 500; nowMs < 700; nowMs++) {
-      words.push(...node.at(nowMs).hears(wordToOwnId({ term: 0, speaker: OTHER, heard: 0 })));
+      probes.push(...node.at(nowMs).hears(wordToOwnId({ term: 0, speaker: OTHER, heard: 0 })));
     }
-    expect(words).toHaveLength(2);
+    expect(probes).toHaveLength(2);
   });
 
-  test('late messages of its former self do not count: no proof can come from it', () => {
+  test('a late probe from a previous incarnation is not reported as a duplicate, and the node still votes', () => {
     const node = follower();
     const late = wordToOwnId({ term: 5, speaker: OTHER, heard: 999 });
     expect(node.hears(late).filter(({ kind }) => kind === 'report')).toEqual([]);
@@ -103,30 +103,30 @@ describe('rule 4: two live processes with one id are detected', () => {
     ).toContain('persist');
   });
 
-  test('a leader sees both answer its heartbeats and tells each of the other', () => {
-    const chief = leader();
-    chief.hears(heartbeatResponse({ term: 5, voter: 'c', round: 1, incarnation: 31 }));
-    chief.wakesUntil(600);
-    chief.hears(heartbeatResponse({ term: 5, voter: 'c', round: 2, incarnation: 32 }));
-    chief.wakesUntil(700);
-    expect(chief.hears(heartbeatResponse({ term: 5, voter: 'c', round: 3, incarnation: 31 }))).toEqual([
+  test('a leader that gets heartbeat responses from two processes with one id notifies each of the other', () => {
+    const leaderNode = leader();
+    leaderNode.hears(heartbeatResponse({ term: 5, voter: 'c', round: 1, incarnation: 31 }));
+    leaderNode.wakesUntil(600);
+    leaderNode.hears(heartbeatResponse({ term: 5, voter: 'c', round: 2, incarnation: 32 }));
+    leaderNode.wakesUntil(700);
+    expect(leaderNode.hears(heartbeatResponse({ term: 5, voter: 'c', round: 3, incarnation: 31 }))).toEqual([
       send('c', wordToOwnId({ id: 'c', term: 5, speaker: 32, heard: 31 })),
       send('c', wordToOwnId({ id: 'c', term: 5, speaker: 31, heard: 32 })),
     ]);
   });
 
-  test('a leader takes a voter that restarts for what it is, late answers of its former self included', () => {
-    const chief = leader();
-    chief.wakesUntil(600);
-    expect(chief.hears(heartbeatResponse({ term: 5, voter: 'b', round: 2, incarnation: 22 }))).toEqual([]);
-    expect(chief.hears(heartbeatResponse({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
-    expect(chief.nextDeadlineMs).toBe(700);
-    expect(chief.elector.leaseLeftMs(chief.instant)).toBeCloseTo(452.4, 1);
+  test('a leader does not mistake a restarted voter for a duplicate, despite a late response from before the restart', () => {
+    const leaderNode = leader();
+    leaderNode.wakesUntil(600);
+    expect(leaderNode.hears(heartbeatResponse({ term: 5, voter: 'b', round: 2, incarnation: 22 }))).toEqual([]);
+    expect(leaderNode.hears(heartbeatResponse({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
+    expect(leaderNode.nextDeadlineMs).toBe(700);
+    expect(leaderNode.elector.leaseLeftMs(leaderNode.instant)).toBeCloseTo(452.4, 1);
   });
 });
 
-describe('rule 4: both refuse to vote or lead until one is gone', () => {
-  test('a leader stops leading', () => {
+describe('rule 4: neither duplicate votes or leads until one is gone', () => {
+  test('a leader with a duplicate id steps down', () => {
     expect(leader().hears(proof(5))).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'duplicateId'),
       DUPLICATE_FOUND,
@@ -134,15 +134,15 @@ describe('rule 4: both refuse to vote or lead until one is gone', () => {
     ]);
   });
 
-  test('one that has won gives up before its first lease', () => {
+  test('an election winner with a duplicate id steps down before its first lease', () => {
     expect(elected().hears(proof(5))).toEqual([DUPLICATE_FOUND, change('CANDIDATE', 'FOLLOWER', 5, 'duplicateId')]);
   });
 
-  test('a candidate gives up', () => {
+  test('a candidate with a duplicate id becomes a follower', () => {
     expect(candidate().hears(proof(5))).toEqual([DUPLICATE_FOUND, change('CANDIDATE', 'FOLLOWER', 5, 'duplicateId')]);
   });
 
-  test('votes and pre-votes are refused, and the term is not taken over', () => {
+  test('a node with a duplicate id rejects votes and pre-votes without adopting their term', () => {
     const node = follower();
     node.hears(proof(5));
     expect(node.at(1000).hears(voteRequest({ term: 6, candidate: 'c' }))).toEqual([
@@ -153,7 +153,7 @@ describe('rule 4: both refuse to vote or lead until one is gone', () => {
     ]);
   });
 
-  test('so is a request in the name of the outgoing leader, and TimeoutNow', () => {
+  test('a node with a duplicate id rejects the vote request of a transfer, and ignores TimeoutNow', () => {
     const node = follower();
     node.hears(proof(5));
     expect(node.hears(voteRequest({ term: 6, candidate: 'c', transferTerm: 5 }))).toEqual([
@@ -162,14 +162,14 @@ describe('rule 4: both refuse to vote or lead until one is gone', () => {
     expect(node.hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
   });
 
-  test('at its election timeout it asks nobody', () => {
+  test('a node with a duplicate id starts no pre-vote at its election timeout', () => {
     const node = follower();
     node.hears(proof(5));
-    const asked = node.wakesUntil(1490).filter(({ kind }) => kind === 'broadcast');
-    expect(asked).toEqual([]);
+    const broadcasts = node.wakesUntil(1490).filter(({ kind }) => kind === 'broadcast');
+    expect(broadcasts).toEqual([]);
   });
 
-  test('once the other was silent for electionTimeoutMax it waits for what that one may have promised', () => {
+  test('after its duplicate is silent for electionTimeoutMax, a node waits out any lease grant of the duplicate', () => {
     const node = follower();
     node.hears(proof(5));
     node.wakesUntil(1500);
@@ -184,7 +184,7 @@ describe('rule 4: both refuse to vote or lead until one is gone', () => {
     ).toContain('persist');
   });
 
-  test('that wait passes for no outgoing leader: what was promised in its name was promised to anyone', () => {
+  test('a transfer does not waive the wait after a duplicate, which may have granted a lease to any leader', () => {
     const node = follower();
     node.hears(proof(5));
     node.wakesUntil(1500);
@@ -195,18 +195,18 @@ describe('rule 4: both refuse to vote or lead until one is gone', () => {
     expect(node.hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
   });
 
-  test('a leader does not count either of them', () => {
-    const chief = leader();
-    chief.hears(heartbeatResponse({ term: 5, voter: 'c', round: 1, incarnation: 31 }));
-    chief.wakesUntil(600);
-    chief.hears(heartbeatResponse({ term: 5, voter: 'c', round: 2, incarnation: 32 }));
-    chief.wakesUntil(700);
-    chief.hears(heartbeatResponse({ term: 5, voter: 'c', round: 3, incarnation: 31 }));
-    chief.hears(heartbeatResponse({ term: 5, voter: 'c', round: 3, incarnation: 32 }));
-    expect(chief.elector.heirs()).toEqual(['b']);
-    chief.wakesUntil(800);
-    chief.hears(heartbeatResponse({ term: 5, voter: 'c', round: 4, incarnation: 32 }));
-    // Round 2, sent at 600, is the newest that c's answer was counted for.
-    expect(chief.elector.leaseLeftMs(chief.instant)).toBeCloseTo(252.4, 1);
+  test('a leader counts the responses of neither process with a duplicate id', () => {
+    const leaderNode = leader();
+    leaderNode.hears(heartbeatResponse({ term: 5, voter: 'c', round: 1, incarnation: 31 }));
+    leaderNode.wakesUntil(600);
+    leaderNode.hears(heartbeatResponse({ term: 5, voter: 'c', round: 2, incarnation: 32 }));
+    leaderNode.wakesUntil(700);
+    leaderNode.hears(heartbeatResponse({ term: 5, voter: 'c', round: 3, incarnation: 31 }));
+    leaderNode.hears(heartbeatResponse({ term: 5, voter: 'c', round: 3, incarnation: 32 }));
+    expect(leaderNode.elector.heirs()).toEqual(['b']);
+    leaderNode.wakesUntil(800);
+    leaderNode.hears(heartbeatResponse({ term: 5, voter: 'c', round: 4, incarnation: 32 }));
+    // Round 2, sent at 600, is the newest for which a response from c counted.
+    expect(leaderNode.elector.leaseLeftMs(leaderNode.instant)).toBeCloseTo(252.4, 1);
   });
 });

@@ -1,4 +1,4 @@
-// Rule 14.
+// Rule 14, impossible states.
 import { describe, expect, test } from 'vitest';
 import {
   broadcast,
@@ -14,29 +14,29 @@ import {
   report,
   send,
   timeoutNow,
-} from '../electors.js';
+} from '../electors.ts';
 
 const SECOND = report('SECOND_LEADER', '"c" and "a" both lead term 5');
 
-describe('rule 14: a second leader of our term', () => {
-  test('is reported as what it is, and answered by giving up leadership', () => {
-    const chief = leader();
-    expect(chief.hears(heartbeat({ term: 5, leader: 'c' }))).toEqual([
+describe('rule 14: two leaders in one term', () => {
+  test('a leader that sees a second leader of its term steps down and reports it', () => {
+    const leaderNode = leader();
+    expect(leaderNode.hears(heartbeat({ term: 5, leader: 'c' }))).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'secondLeader'),
       SECOND,
       leaderKnown(undefined, 5),
     ]);
-    expect(chief.isLeader).toBe(false);
+    expect(leaderNode.isLeader).toBe(false);
   });
 
-  test('also by one that has won and waits for its lease', () => {
+  test('an election winner without a lease that sees a second leader of its term steps down and reports it', () => {
     expect(elected().hears(heartbeat({ term: 5, leader: 'c' }))).toEqual([
       SECOND,
       change('CANDIDATE', 'FOLLOWER', 5, 'secondLeader'),
     ]);
   });
 
-  test('makes a follower follow neither: no answer, so no lease, for the first or the second', () => {
+  test('a follower that sees two leaders in one term follows neither, and grants neither a lease', () => {
     const node = follower();
     expect(node.hears(heartbeat({ term: 5, leader: 'c' }))).toEqual([
       report('SECOND_LEADER', '"c" and "b" both lead term 5'),
@@ -47,7 +47,7 @@ describe('rule 14: a second leader of our term', () => {
     expect(node.hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
   });
 
-  test('is over with the term', () => {
+  test('a follower that has seen two leaders in one term follows the leader of the next term', () => {
     const node = follower();
     node.hears(heartbeat({ term: 5, leader: 'c' }));
     expect(node.hears(heartbeat({ term: 6, leader: 'c' }))).toEqual([
@@ -57,7 +57,7 @@ describe('rule 14: a second leader of our term', () => {
     ]);
   });
 
-  test('does not leave the cluster without one: the next term is asked about after the election timeout', () => {
+  test('a follower that has seen two leaders in one term starts a pre-vote after its election timeout', () => {
     const node = follower();
     node.hears(heartbeat({ term: 5, leader: 'c' }));
     expect(node.wakesUntil(1100)).toEqual([
@@ -66,7 +66,7 @@ describe('rule 14: a second leader of our term', () => {
     ]);
   });
 
-  test('is not seen in a leader that gave the term up and the one that it names itself', () => {
+  test('a leader that has stepped down does not report the leader of the next term as a second leader', () => {
     const former = leader();
     former.stepsDown();
     expect(former.hears(heartbeat({ term: 6, leader: 'c' })).filter(({ kind }) => kind === 'report')).toEqual([]);

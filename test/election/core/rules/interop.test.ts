@@ -1,8 +1,8 @@
-// Rule 15.
+// Rule 15, interop mode.
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { decodeMessage } from '../../../../src/election/wire/codec.js';
-import { fromHex } from '../../wire/fixtures.js';
+import { decodeMessage } from '../../../../src/election/wire/codec.ts';
+import { fromHex } from '../../wire/fixtures.ts';
 import {
   anonymousAnswer,
   broadcast,
@@ -23,7 +23,7 @@ import {
   voteRefusal,
   voteRequest,
   wordToOwnId,
-} from '../electors.js';
+} from '../electors.ts';
 
 const INTEROP = { interop: true, cluster: { name: 'test', size: 3 } } as const;
 const GO = { incarnation: 0, round: 0 } as const;
@@ -35,7 +35,7 @@ const plainGraft = (who: string) =>
       'until the last plain graft node is gone',
   );
 
-/** Of term 5, at 500: it has its own vote alone. */
+/** A candidate of term 5, at 500, with only its own vote. */
 function candidate(options: SubjectOptions = {}): Subject {
   const subject = new Subject({ ...INTEROP, ...options });
   subject.start();
@@ -43,8 +43,8 @@ function candidate(options: SubjectOptions = {}): Subject {
   return subject;
 }
 
-describe('rule 15: in interop mode there is', () => {
-  test('no pre-vote: after the election timeout it campaigns', () => {
+describe('rule 15: what interop mode leaves out', () => {
+  test('in interop mode, a node campaigns without a pre-vote, and ignores pre-vote requests', () => {
     const node = new Subject(INTEROP);
     node.start();
     node.wakesUntil(499);
@@ -57,28 +57,28 @@ describe('rule 15: in interop mode there is', () => {
     expect(node.hears(preVoteRequest({ term: 6, candidate: 'b' }))).toEqual([]);
   });
 
-  test('no lease: leadership is shown with the vote, and nobody has to answer for it to last', () => {
-    const asker = candidate();
-    expect(asker.hears(grant(5))).toEqual([
+  test('in interop mode, a candidate leads as soon as it has the votes, and needs no lease to keep leading', () => {
+    const node = candidate();
+    expect(node.hears(grant(5))).toEqual([
       broadcast(heartbeat({ term: 5, leader: 'a', round: 0 })),
       change('CANDIDATE', 'LEADER', 5, 'won'),
       leaderKnown('a', 5),
     ]);
-    asker.wakesUntil(60_000);
-    expect(asker.isLeader).toBe(true);
-    expect(asker.elector.leaseLeftMs(asker.instant)).toBe(Number.POSITIVE_INFINITY);
+    node.wakesUntil(60_000);
+    expect(node.isLeader).toBe(true);
+    expect(node.elector.leaseLeftMs(node.instant)).toBe(Number.POSITIVE_INFINITY);
   });
 
-  test('no transfer: stepping down is resignation, TimeoutNow is not heeded', () => {
-    const chief = candidate();
-    chief.hears(grant(5));
-    expect(chief.stepsDown()).toEqual([change('LEADER', 'FOLLOWER', 5, 'steppedDown'), leaderKnown(undefined, 5)]);
+  test('in interop mode, a leader steps down without a transfer, and a follower ignores TimeoutNow', () => {
+    const leaderNode = candidate();
+    leaderNode.hears(grant(5));
+    expect(leaderNode.stepsDown()).toEqual([change('LEADER', 'FOLLOWER', 5, 'steppedDown'), leaderKnown(undefined, 5)]);
     const node = candidate();
     node.hears(heartbeat({ term: 6, leader: 'b', ...GO }));
     expect(node.hears(timeoutNow({ term: 6, leader: 'b' }))).toEqual([]);
   });
 
-  test('no answer to a heartbeat, of whatever term', () => {
+  test('in interop mode, a node neither sends nor accepts heartbeat responses, whatever the term', () => {
     const node = candidate();
     expect(node.hears(heartbeat({ term: 6, leader: 'b', ...GO }))).toEqual([
       persist(6),
@@ -91,7 +91,7 @@ describe('rule 15: in interop mode there is', () => {
   });
 });
 
-/** Messages recorded in a cluster of two Go graft nodes and the Node node a (test/fixtures/go-graft/README.md). */
+/** Messages recorded in a cluster of two Go graft nodes and the Node.js node a (test/fixtures/go-graft/README.md). */
 interface Recorded {
   readonly atMs: number;
   readonly by?: 'Go' | 'Node';
@@ -103,8 +103,8 @@ const mixedCluster: readonly Recorded[] = JSON.parse(
   readFileSync(new URL('../../../fixtures/go-graft/mixed-cluster.json', import.meta.url), 'utf8'),
 );
 
-describe('rule 15: a candidate that is refused has voted for itself in its term', () => {
-  test('so a node that has just joined campaigns above it: in term 3, where it was recorded to lose term 2', () => {
+describe('rule 15: a node campaigns above every term in which it has rejected a candidate', () => {
+  test('a node that joins a recorded Go cluster and rejects a candidate of term 2 campaigns in term 3', () => {
     const joinedAtMs = 1236;
     const node = new Subject({ ...INTEROP, term: 0, isNew: true });
     node.start();
@@ -120,7 +120,7 @@ describe('rule 15: a candidate that is refused has voted for itself in its term'
     );
   });
 
-  test('of the greatest term there is: that one is left', () => {
+  test('a node that has rejected a candidate of the last term campaigns in that term, because none is higher', () => {
     const node = new Subject(INTEROP);
     node.start();
     node.at(499).hears(voteRequest({ term: Number.MAX_SAFE_INTEGER, candidate: 'b', ...GO }));
@@ -128,8 +128,8 @@ describe('rule 15: a candidate that is refused has voted for itself in its term'
   });
 });
 
-describe('rule 15: there is no heir to leave the first turn to', () => {
-  test('so a follower campaigns as soon as the shortest election timeout is over', () => {
+describe('rule 15: interop mode has no designated successor', () => {
+  test('in interop mode, a follower can campaign as soon as electionTimeoutMin has passed', () => {
     const node = new Subject(INTEROP);
     node.start();
     node.at(500).hears(heartbeat({ term: 5, leader: 'b', ...GO }));
@@ -140,43 +140,43 @@ describe('rule 15: there is no heir to leave the first turn to', () => {
   });
 });
 
-describe('rule 15: grants are anonymous', () => {
-  test('and each counts, since each peer answers once', () => {
-    const asker = candidate({ cluster: { name: 'test', size: 5 } });
-    expect(asker.hears(grant(5))).toEqual([]);
-    expect(asker.hears(grant(5)).map(({ kind }) => kind)).toEqual(['broadcast', 'stateChange', 'leaderChange']);
+describe('rule 15: Go votes are anonymous', () => {
+  test('every anonymous vote counts, because each peer responds only once', () => {
+    const node = candidate({ cluster: { name: 'test', size: 5 } });
+    expect(node.hears(grant(5))).toEqual([]);
+    expect(node.hears(grant(5)).map(({ kind }) => kind)).toEqual(['broadcast', 'stateChange', 'leaderChange']);
   });
 
-  test('so a request is sent once a term and never repeated', () => {
-    const asker = candidate();
-    expect(asker.wakesUntil(952)).toEqual([]);
-    expect(asker.wakesUntil(953)).toEqual([
+  test('in interop mode, a vote request is sent only once per term', () => {
+    const node = candidate();
+    expect(node.wakesUntil(952)).toEqual([]);
+    expect(node.wakesUntil(953)).toEqual([
       persist(6, 'a'),
       broadcast(voteRequest({ term: 6, candidate: 'a', round: 2 })),
     ]);
   });
 
-  test('one of another term does not count', () => {
+  test('an anonymous vote for another term does not count', () => {
     expect(candidate().hears(grant(4))).toEqual([]);
     expect(candidate().hears(grant(6))).toEqual([]);
   });
 
-  test('a refusal with a newer term is heeded', () => {
+  test('a candidate adopts the newer term of an anonymous rejection', () => {
     expect(candidate().hears(anonymousAnswer({ term: 9, granted: false }))).toEqual([
       persist(9),
       change('CANDIDATE', 'FOLLOWER', 9, 'newerTerm'),
     ]);
   });
 
-  test('a named grant, of one of ours, counts once', () => {
-    const asker = candidate({ cluster: { name: 'test', size: 5 } });
-    asker.hears(voteGrant({ term: 5, voter: 'b', round: 1 }));
-    expect(asker.hears(voteGrant({ term: 5, voter: 'b', round: 1 }))).toEqual([]);
+  test('in interop mode, a repeated vote from a named voter counts once', () => {
+    const node = candidate({ cluster: { name: 'test', size: 5 } });
+    node.hears(voteGrant({ term: 5, voter: 'b', round: 1 }));
+    expect(node.hears(voteGrant({ term: 5, voter: 'b', round: 1 }))).toEqual([]);
   });
 });
 
-describe('rule 15: everything else stays', () => {
-  test('one durable vote a term', () => {
+describe('rule 15: the other rules in interop mode', () => {
+  test('in interop mode, a voter grants one vote per term, and persists it first', () => {
     const voter = new Subject(INTEROP);
     voter.start();
     expect(voter.at(500).hears(voteRequest({ term: 6, candidate: 'b', ...GO }))).toEqual([
@@ -188,7 +188,7 @@ describe('rule 15: everything else stays', () => {
     ]);
   });
 
-  test('stickiness, and the wait after a start', () => {
+  test('in interop mode, stickiness and the startup wait still apply', () => {
     const voter = new Subject(INTEROP);
     voter.start();
     const refused = [send('c', voteRefusal({ term: 4, voter: 'a', round: 0 }))];
@@ -197,10 +197,10 @@ describe('rule 15: everything else stays', () => {
     expect(voter.at(999).hears(voteRequest({ term: 6, candidate: 'c', ...GO }))).toEqual(refused);
   });
 
-  test('a leader has no lease that would let it refuse: it follows a newer term, as plain graft does', () => {
-    const chief = candidate();
-    chief.hears(grant(5));
-    expect(chief.hears(voteRequest({ term: 6, candidate: 'b', ...GO }))).toEqual([
+  test('in interop mode, a leader steps down and votes for a candidate of a newer term, as Go graft does', () => {
+    const leaderNode = candidate();
+    leaderNode.hears(grant(5));
+    expect(leaderNode.hears(voteRequest({ term: 6, candidate: 'b', ...GO }))).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'newerTerm'),
       persist(6, 'b'),
       send('b', voteGrant({ term: 6, voter: 'a', round: 0 })),
@@ -208,38 +208,38 @@ describe('rule 15: everything else stays', () => {
     ]);
   });
 
-  test('a second leader of the term is told', () => {
-    const chief = candidate();
-    chief.hears(grant(5));
-    expect(chief.hears(heartbeat({ term: 5, leader: 'b', ...GO }))).toEqual([
+  test('in interop mode, a leader that sees a second leader of its term steps down and reports it', () => {
+    const leaderNode = candidate();
+    leaderNode.hears(grant(5));
+    expect(leaderNode.hears(heartbeat({ term: 5, leader: 'b', ...GO }))).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'secondLeader'),
       report('SECOND_LEADER', '"b" and "a" both lead term 5'),
       leaderKnown(undefined, 5),
     ]);
   });
 
-  test('more voters than the size are told, and nobody leads', () => {
-    const chief = candidate({ cluster: { name: 'test', size: 2 } });
-    chief.hears(grant(5));
-    chief.hears(voteRequest({ term: 4, candidate: 'b', ...GO }));
-    chief.hears(voteRequest({ term: 4, candidate: 'c', ...GO }));
-    chief.hears(voteRequest({ term: 4, candidate: 'b', ...GO }));
-    expect(chief.elector.state).toBe('FOLLOWER');
+  test('in interop mode, a leader that sees surplus voters steps down', () => {
+    const leaderNode = candidate({ cluster: { name: 'test', size: 2 } });
+    leaderNode.hears(grant(5));
+    leaderNode.hears(voteRequest({ term: 4, candidate: 'b', ...GO }));
+    leaderNode.hears(voteRequest({ term: 4, candidate: 'c', ...GO }));
+    leaderNode.hears(voteRequest({ term: 4, candidate: 'b', ...GO }));
+    expect(leaderNode.elector.state).toBe('FOLLOWER');
   });
 });
 
-describe('rule 15: out of interop mode, hearing a plain graft peer is reported with what to change', () => {
+describe('rule 15: outside interop mode, a Go graft peer is reported with advice on what to change', () => {
   test.each([
-    ['heartbeat', heartbeat({ term: 9, leader: 'b', ...GO })],
-    ['vote request', voteRequest({ term: 9, candidate: 'b', ...GO })],
-    ['heartbeat of one of ours in interop mode', heartbeat({ term: 9, leader: 'b', round: 0 })],
-  ])('by its %s, which is heeded in nothing', (_name, message) => {
+    ['Go heartbeat', heartbeat({ term: 9, leader: 'b', ...GO })],
+    ['Go vote request', voteRequest({ term: 9, candidate: 'b', ...GO })],
+    ['heartbeat from a node in interop mode', heartbeat({ term: 9, leader: 'b', round: 0 })],
+  ])('outside interop mode, a %s is reported and ignored', (_name, message) => {
     const node = follower();
     expect(node.hears(message)).toEqual([plainGraft('b')]);
     expect(node.elector.term).toBe(5);
   });
 
-  test('by its answer', () => {
+  test('outside interop mode, an anonymous vote response is reported and ignored', () => {
     expect(leader().hears(anonymousAnswer({ term: 9, granted: false }))).toEqual([
       report('PLAIN_GRAFT_PEER', 'an anonymous vote came in, as plain graft (Go) peers send: it does not count'),
     ]);

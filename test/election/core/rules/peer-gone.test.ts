@@ -1,5 +1,4 @@
-// Rule 10: the transport says that a process is gone. A hint: it moves the instant at which a follower asks, nothing
-// else.
+// Rule 10: the transport can hint that a process is gone. The hint changes only when a follower starts its pre-vote.
 import { describe, expect, test } from 'vitest';
 import {
   broadcast,
@@ -15,98 +14,104 @@ import {
   preVoteRequest,
   send,
   voteRequest,
-} from '../electors.js';
+} from '../electors.ts';
 
-// Each follower here stands by b, in term 5, until 1000: see follower().
+// Each follower here has granted b a lease in term 5, until 1000: see follower().
 
-describe('rule 10: the heir, told that the leader is gone', () => {
-  test('owes nothing for it at that moment', () => {
-    const heir = follower({ heir: 'a' }).at(510);
-    expect(heir.isToldGone('b')).toEqual([]);
-    expect([heir.elector.state, heir.elector.leader, heir.elector.term]).toEqual(['FOLLOWER', 'b', 5]);
+describe('rule 10: the designated successor, after a hint that the leader is gone', () => {
+  test('a hint that the leader is gone has no immediate effect on the designated successor', () => {
+    const successor = follower({ heir: 'a' }).at(510);
+    expect(successor.isToldGone('b')).toEqual([]);
+    expect([successor.elector.state, successor.elector.leader, successor.elector.term]).toEqual(['FOLLOWER', 'b', 5]);
   });
 
-  test('asks a heartbeat interval before its own promise ends', () => {
-    const heir = follower({ heir: 'a' }).at(510);
-    heir.isToldGone('b');
-    expect(heir.nextDeadlineMs).toBe(900);
-    expect(heir.wakesUntil(900)).toEqual([
+  test('after a hint, the successor starts a pre-vote one heartbeat interval before its lease grant expires', () => {
+    const successor = follower({ heir: 'a' }).at(510);
+    successor.isToldGone('b');
+    expect(successor.nextDeadlineMs).toBe(900);
+    expect(successor.wakesUntil(900)).toEqual([
       broadcast(preVoteRequest({ term: 6, candidate: 'a', round: 1 })),
       change('FOLLOWER', 'PRE_CANDIDATE', 5, 'electionTimeout'),
       leaderKnown(undefined, 5),
     ]);
   });
 
-  test('told later than that, at once', () => {
-    const heir = follower({ heir: 'a' }).at(950);
-    heir.isToldGone('b');
-    expect(heir.wakesUntil(950)).toHaveLength(3);
+  test('the successor starts a pre-vote at once if the hint comes in the last heartbeat interval of its grant', () => {
+    const successor = follower({ heir: 'a' }).at(950);
+    successor.isToldGone('b');
+    expect(successor.wakesUntil(950)).toHaveLength(3);
   });
 
-  test('asks once, and then when its own promise has ended', () => {
-    const heir = follower({ heir: 'a' }).at(510);
-    heir.isToldGone('b');
-    heir.wakesUntil(900);
-    expect(heir.nextDeadlineMs).toBe(1000);
-    expect(heir.wakesUntil(999)).toEqual([]);
-    expect(heir.wakesUntil(1000)).toHaveLength(1);
+  test('the successor sends one early pre-vote request, and the next when its own lease grant expires', () => {
+    const successor = follower({ heir: 'a' }).at(510);
+    successor.isToldGone('b');
+    successor.wakesUntil(900);
+    expect(successor.nextDeadlineMs).toBe(1000);
+    expect(successor.wakesUntil(999)).toEqual([]);
+    expect(successor.wakesUntil(1000)).toHaveLength(1);
   });
 
-  test('asks again so that the question arrives when the refuser is free: its wait counts from the last question', () => {
-    const heir = follower({ heir: 'a' }).at(510);
-    heir.isToldGone('b');
-    heir.wakesUntil(900);
-    // It arrived at 920, when c was bound for 70 ms more; its answer took 20 as well.
-    expect(heir.at(940).hears(preVoteRefusal({ term: 5, voter: 'c', round: 1, retryAfterMs: 70 }))).toEqual([]);
-    expect(heir.nextDeadlineMs).toBe(970);
+  test("the successor times its retry from its last request, to arrive when the rejecting voter's grant expires", () => {
+    const successor = follower({ heir: 'a' }).at(510);
+    successor.isToldGone('b');
+    successor.wakesUntil(900);
+    // The request arrived at 920, when c's grant had 70 ms left. The response also took 20 ms.
+    expect(successor.at(940).hears(preVoteRefusal({ term: 5, voter: 'c', round: 1, retryAfterMs: 70 }))).toEqual([]);
+    expect(successor.nextDeadlineMs).toBe(970);
   });
 
-  test('campaigns when its own promise has ended, and not a moment before, whoever grants', () => {
-    const heir = follower({ heir: 'a' }).at(510);
-    heir.isToldGone('b');
-    heir.wakesUntil(900);
-    heir.at(980);
-    expect(heir.hears(preVoteGrant({ term: 6, voter: 'c', round: 1 }))).toEqual([]);
-    expect(heir.wakesUntil(999)).toEqual([]);
-    expect(heir.wakesUntil(1000)).toContainEqual(persist(6, 'a'));
+  test('the successor does not campaign before its own lease grant expires, even if it has won the pre-vote', () => {
+    const successor = follower({ heir: 'a' }).at(510);
+    successor.isToldGone('b');
+    successor.wakesUntil(900);
+    successor.at(980);
+    expect(successor.hears(preVoteGrant({ term: 6, voter: 'c', round: 1 }))).toEqual([]);
+    expect(successor.wakesUntil(999)).toEqual([]);
+    expect(successor.wakesUntil(1000)).toContainEqual(persist(6, 'a'));
   });
 
-  test('refuses everybody else until then, as though nothing had been said', () => {
-    const heir = follower({ heir: 'a' }).at(510);
-    heir.isToldGone('b');
-    heir.wakesUntil(999);
-    expect(heir.hears(preVoteRequest({ term: 6, candidate: 'c' }))).toEqual([
+  test('despite a hint, the successor rejects other candidates until its lease grant expires', () => {
+    const successor = follower({ heir: 'a' }).at(510);
+    successor.isToldGone('b');
+    successor.wakesUntil(999);
+    expect(successor.hears(preVoteRequest({ term: 6, candidate: 'c' }))).toEqual([
       send('c', preVoteRefusal({ term: 5, voter: 'a', retryAfterMs: 1 })),
     ]);
-    expect(heir.hears(voteRequest({ term: 6, candidate: 'c' }))).toContainEqual(
+    expect(successor.hears(voteRequest({ term: 6, candidate: 'c' }))).toContainEqual(
       send('c', expect.objectContaining({ granted: false, term: 5, retryAfterMs: 1 })),
     );
   });
 });
 
-describe('rule 10: everyone else, told that the leader is gone', () => {
+describe('rule 10: other followers, after a hint that the leader is gone', () => {
   test.each([
     [0, 1000],
     [0.5, 1050],
-  ])('asks when the promises have ended where there is no heir: when the draw is %d at %d', (draw, atMs) => {
-    const node = follower({ draw }).at(510);
-    expect(node.isToldGone('b')).toEqual([]);
-    expect(node.nextDeadlineMs).toBe(atMs);
-  });
+  ])(
+    'without a designated successor, a hint moves the pre-vote to just after the grant: draw %d starts it at %d',
+    (draw, atMs) => {
+      const node = follower({ draw }).at(510);
+      expect(node.isToldGone('b')).toEqual([]);
+      expect(node.nextDeadlineMs).toBe(atMs);
+    },
+  );
 
-  test('leaves the heir its turn', () => {
+  test('after a hint that the leader is gone, a follower still lets the designated successor go first', () => {
     const node = follower({ heir: 'c' }).at(510);
     node.isToldGone('b');
     expect(node.nextDeadlineMs).toBe(1100);
   });
 
-  test.each(['b then c', 'c then b'])('unless that is gone as well: %s', (order) => {
-    const node = follower({ heir: 'c' }).at(510);
-    for (const id of order.split(' then ')) node.isToldGone(id);
-    expect(node.nextDeadlineMs).toBe(1000);
-  });
+  test.each(['b then c', 'c then b'])(
+    'a follower does not wait for a designated successor that is gone too: %s',
+    (order) => {
+      const node = follower({ heir: 'c' }).at(510);
+      for (const id of order.split(' then ')) node.isToldGone(id);
+      expect(node.nextDeadlineMs).toBe(1000);
+    },
+  );
 
-  test('waits for an heir that its leader has gone on naming for electionTimeoutMin after that: it is back', () => {
+  test('a successor that was gone counts as back once heartbeats have named it for another electionTimeoutMin', () => {
     const node = follower({ heir: 'c' });
     node.isToldGone('c');
     for (let round = 3; round <= 8; round++) {
@@ -116,7 +121,7 @@ describe('rule 10: everyone else, told that the leader is gone', () => {
     expect(node.nextDeadlineMs).toBe(1700);
   });
 
-  test('waits for the heir that is named instead', () => {
+  test('a follower waits for the designated successor that replaces one that is gone', () => {
     const node = follower({ heir: 'c', cluster: { name: 'test', voters: ['a', 'b', 'c', 'd'] } });
     node.isToldGone('c');
     node.hears(heartbeat({ term: 5, leader: 'b', round: 3, heir: 'd' }));
@@ -124,7 +129,7 @@ describe('rule 10: everyone else, told that the leader is gone', () => {
     expect(node.nextDeadlineMs).toBe(1100);
   });
 
-  test('draws once, however often it is told: or all would end up asking at the same instant', () => {
+  test('repeated hints do not redraw the random delay, or all followers would start at the same instant', () => {
     const draws = [0.9, 0.8, 0.1, 0];
     let next = 0.9;
     const node = follower({ draw: () => next }).at(510);
@@ -136,58 +141,59 @@ describe('rule 10: everyone else, told that the leader is gone', () => {
   });
 });
 
-describe('rule 10: what was said is wrong', () => {
-  test('the next heartbeat takes all of it back', () => {
-    const heir = follower({ heir: 'a' }).at(510);
-    heir.isToldGone('b');
-    heir.at(600).hears(heartbeat({ term: 5, leader: 'b', round: 3, heir: 'a' }));
-    expect(heir.nextDeadlineMs).toBe(1100);
+describe('rule 10: a wrong hint that the leader is gone', () => {
+  test('the next heartbeat cancels a hint that the leader is gone', () => {
+    const successor = follower({ heir: 'a' }).at(510);
+    successor.isToldGone('b');
+    successor.at(600).hears(heartbeat({ term: 5, leader: 'b', round: 3, heir: 'a' }));
+    expect(successor.nextDeadlineMs).toBe(1100);
     const other = follower().at(510);
     other.isToldGone('b');
     other.at(600).hears(heartbeat({ term: 5, leader: 'b', round: 3 }));
     expect(other.nextDeadlineMs).toBe(1200);
   });
 
-  test('an heir that has asked already follows again', () => {
-    const heir = follower({ heir: 'a' }).at(510);
-    heir.isToldGone('b');
-    heir.wakesUntil(900);
-    heir.at(950).hears(heartbeat({ term: 5, leader: 'b', round: 3, heir: 'a' }));
-    expect([heir.elector.state, heir.elector.leader, heir.elector.term, heir.nextDeadlineMs]).toEqual([
-      'FOLLOWER',
-      'b',
-      5,
-      1450,
-    ]);
+  test('a designated successor that has started an early pre-vote follows again on the next heartbeat', () => {
+    const successor = follower({ heir: 'a' }).at(510);
+    successor.isToldGone('b');
+    successor.wakesUntil(900);
+    successor.at(950).hears(heartbeat({ term: 5, leader: 'b', round: 3, heir: 'a' }));
+    expect([
+      successor.elector.state,
+      successor.elector.leader,
+      successor.elector.term,
+      successor.nextDeadlineMs,
+    ]).toEqual(['FOLLOWER', 'b', 5, 1450]);
   });
 });
 
-describe('rule 10: that a process is gone is nothing', () => {
-  const silent = (subject: ReturnType<typeof follower>, id: string) => {
+describe('rule 10: hints that are ignored', () => {
+  const expectIgnored = (subject: ReturnType<typeof follower>, id: string) => {
     const { nextDeadlineMs } = subject;
     expect(subject.isToldGone(id)).toEqual([]);
     expect(subject.nextDeadlineMs).toBe(nextDeadlineMs);
   };
 
-  test('to a leader, and to a node that asks already', () => {
-    silent(leader(), 'b');
-    silent(preCandidate(), 'b');
+  test('a leader or pre-candidate ignores a hint that a peer is gone', () => {
+    expectIgnored(leader(), 'b');
+    expectIgnored(preCandidate(), 'b');
   });
 
-  test('when it neither leads nor is to lead next', () => silent(follower({ heir: 'a' }), 'c'));
+  test('a follower ignores a hint about a peer that is neither the leader nor the designated successor', () =>
+    expectIgnored(follower({ heir: 'a' }), 'c'));
 
-  test('to a node that has voted for another since', () => {
+  test('a follower ignores a hint about its former leader once it has voted for another node', () => {
     const node = follower().at(1000);
     node.hears(voteRequest({ term: 6, candidate: 'c' }));
-    silent(node, 'b');
+    expectIgnored(node, 'b');
   });
 
-  test('to an observer and a witness, which never ask', () => {
-    silent(follower({ observer: true, id: 'o' }), 'b');
-    silent(follower({ priority: 0 }), 'b');
+  test('an observer or witness ignores a hint that the leader is gone', () => {
+    expectIgnored(follower({ observer: true, id: 'o' }), 'b');
+    expectIgnored(follower({ priority: 0 }), 'b');
   });
 
-  test('without pre-vote: to ask is to campaign there, and would raise the term of a leader that lives', () => {
-    silent(follower({ preVote: false, heir: 'a' }), 'b');
+  test('without pre-vote, a follower ignores the hint, because a campaign could depose a healthy leader', () => {
+    expectIgnored(follower({ preVote: false, heir: 'a' }), 'b');
   });
 });

@@ -15,21 +15,21 @@ import {
   voteGrant,
   voteRefusal,
   voteRequest,
-} from '../electors.js';
+} from '../electors.ts';
 
 describe('a failed write', () => {
-  test('the vote is not given; it is kept in mind, as it may be on the disk all the same', () => {
+  test('a voter remembers a vote whose write failed, because the vote may have reached the disk', () => {
     const voter = started().at(500);
     voter.hears(voteRequest({ term: 5, candidate: 'b' }));
     expect(voter.persistFails()).toEqual([]);
-    // No other candidate gets it. The refusal shows the term, so it waits for a write that succeeds, too.
+    // No other candidate gets the vote. The rejection reveals the term, so it also waits for a successful write.
     expect(voter.hears(voteRequest({ term: 5, candidate: 'c' }))).toEqual([
       persist(5, 'b'),
       send('c', voteRefusal({ term: 5, voter: 'a' })),
     ]);
   });
 
-  test('it is tried again when the candidate asks again', () => {
+  test('a voter retries the failed write of its vote when the candidate repeats the request', () => {
     const voter = started().at(500);
     voter.hears(voteRequest({ term: 5, candidate: 'b' }));
     voter.persistFails();
@@ -39,28 +39,28 @@ describe('a failed write', () => {
     ]);
   });
 
-  test('a candidacy is given up: its own vote was not given', () => {
-    const asker = candidate();
-    expect(asker.persistFails()).toEqual([change('CANDIDATE', 'FOLLOWER', 5, 'persistFailed')]);
-    expect(asker.hears(voteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([persist(5, 'a')]);
-    expect(asker.elector.state).toBe('FOLLOWER');
+  test('a candidate becomes a follower if its own vote cannot be persisted', () => {
+    const node = candidate();
+    expect(node.persistFails()).toEqual([change('CANDIDATE', 'FOLLOWER', 5, 'persistFailed')]);
+    expect(node.hears(voteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([persist(5, 'a')]);
+    expect(node.elector.state).toBe('FOLLOWER');
   });
 
-  test('so is the leadership of a cluster of one, before it is shown', () => {
+  test('a sole voter does not become leader if its own vote cannot be persisted', () => {
     const alone = started({ cluster: { name: 'test', voters: ['a'] } });
     alone.wakesUntil(499);
     alone.at(500).wakes();
     expect(alone.persistFails()).toEqual([change('CANDIDATE', 'FOLLOWER', 5, 'persistFailed')]);
   });
 
-  test('leadership is given up', () => {
+  test('a leader steps down when a write fails', () => {
     expect(leader().persistFails()).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'persistFailed'),
       leaderKnown(undefined, 5),
     ]);
   });
 
-  test('the node keeps following, and tries again at each input until it is durable', () => {
+  test('a follower whose write failed keeps following, and retries on each input until the term is durable', () => {
     const node = started();
     node.hears(heartbeat({ term: 5, leader: 'b', round: 1 }));
     expect(node.persistFails()).toEqual([]);
@@ -73,7 +73,7 @@ describe('a failed write', () => {
     ]);
   });
 
-  test('a term that was not written is not given back: it goes on being the term here', () => {
+  test('a node keeps a newer term even if that term cannot be persisted', () => {
     const node = follower();
     node.hears(heartbeat({ term: 9, leader: 'c' }));
     node.persistFails();
@@ -81,22 +81,22 @@ describe('a failed write', () => {
   });
 });
 
-describe('gaining leadership never shares an outcome with a write, so a failed one has nothing to take back', () => {
-  test('not in a cluster of one with a new log that is asked to campaign the moment its wait is over', () => {
+describe('no outcome has both a gain of leadership and a write, so a failed write has nothing to roll back', () => {
+  test('a sole voter with a new vote file, asked to campaign as its wait ends, gains leadership separately from any write', () => {
     const alone = new Subject({ cluster: { name: 'test', voters: ['a'] }, term: 0, isNew: true });
     alone.start();
     alone.wakesUntil(999);
     // The timer is late, and the user's call comes first.
-    const owed = [alone.at(1001).campaigns()];
-    while (!alone.isLeader) owed.push(alone.writes(), alone.at(Math.max(1001, alone.nextDeadlineMs)).wakes());
-    const gains = owed.filter((effects) =>
+    const outcomes = [alone.at(1001).campaigns()];
+    while (!alone.isLeader) outcomes.push(alone.writes(), alone.at(Math.max(1001, alone.nextDeadlineMs)).wakes());
+    const gains = outcomes.filter((effects) =>
       effects.some((effect) => effect.kind === 'stateChange' && effect.to === 'LEADER'),
     );
     expect(gains).toHaveLength(1);
     expect(gains[0]?.map(({ kind }) => kind)).toEqual(['broadcast', 'stateChange', 'leaderChange']);
   });
 
-  test('nor does a leader owe one', () => {
+  test('a sole voter that started with a new vote file has no write left to do once it leads', () => {
     const alone = new Subject({ cluster: { name: 'test', voters: ['a'] }, term: 0, isNew: true });
     alone.start();
     alone.wakesUntil(999);

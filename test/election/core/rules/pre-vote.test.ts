@@ -20,22 +20,22 @@ import {
   voteRefusal,
   voteRequest,
   wordToOwnId,
-} from '../electors.js';
+} from '../electors.ts';
 
-const asks = (term: number, round: number) => broadcast(preVoteRequest({ term, candidate: 'a', round }));
+const preVoteBroadcast = (term: number, round: number) => broadcast(preVoteRequest({ term, candidate: 'a', round }));
 
-describe('rule 6: a pre-candidate asks about term + 1', () => {
-  test('and nothing durable changes on its side', () => {
+describe('rule 6: a pre-candidate requests pre-votes for term + 1', () => {
+  test('starting a pre-vote changes neither the term nor the vote of the pre-candidate', () => {
     const node = follower();
     expect(node.wakesUntil(1100)).toEqual([
-      asks(6, 1),
+      preVoteBroadcast(6, 1),
       change('FOLLOWER', 'PRE_CANDIDATE', 5, 'electionTimeout'),
       leaderKnown(undefined, 5),
     ]);
     expect([node.elector.term, node.elector.votedFor]).toEqual([5, undefined]);
   });
 
-  test('nor on the side of who grants it', () => {
+  test('granting a pre-vote changes neither the term nor the vote of the voter', () => {
     const voter = started().at(500);
     expect(voter.hears(preVoteRequest({ term: 5, candidate: 'b' }))).toEqual([
       send('b', preVoteGrant({ term: 5, voter: 'a' })),
@@ -43,7 +43,7 @@ describe('rule 6: a pre-candidate asks about term + 1', () => {
     expect([voter.elector.term, voter.elector.votedFor]).toEqual([4, undefined]);
   });
 
-  test('a pre-vote binds nobody: another gets one too, for the same term', () => {
+  test('a voter can grant pre-votes to two candidates for the same term', () => {
     const voter = started().at(500);
     voter.hears(preVoteRequest({ term: 5, candidate: 'b' }));
     expect(voter.hears(preVoteRequest({ term: 5, candidate: 'c' }))).toEqual([
@@ -51,22 +51,22 @@ describe('rule 6: a pre-candidate asks about term + 1', () => {
     ]);
   });
 
-  test('a pre-candidate grants to another one, and goes on asking', () => {
-    const asker = preCandidate();
-    expect(asker.hears(preVoteRequest({ term: 5, candidate: 'b' }))).toEqual([
+  test("a pre-candidate grants a rival's pre-vote, and remains a pre-candidate", () => {
+    const node = preCandidate();
+    expect(node.hears(preVoteRequest({ term: 5, candidate: 'b' }))).toEqual([
       send('b', preVoteGrant({ term: 5, voter: 'a' })),
     ]);
-    expect(asker.elector.state).toBe('PRE_CANDIDATE');
+    expect(node.elector.state).toBe('PRE_CANDIDATE');
   });
 
-  test('whoever has voted for another in that very term refuses', () => {
+  test('a voter rejects a pre-vote for a term in which it has voted for another candidate', () => {
     const voter = started({ term: 5, votedFor: 'c' }).at(500);
     expect(voter.hears(preVoteRequest({ term: 5, candidate: 'b' }))).toEqual([
       send('b', preVoteRefusal({ term: 5, voter: 'a' })),
     ]);
   });
 
-  test('it campaigns as soon as a quorum would vote for it', () => {
+  test('a pre-candidate campaigns as soon as a quorum grants its pre-vote', () => {
     expect(preCandidate().hears(preVoteGrant({ term: 5, voter: 'c', round: 1 }))).toEqual([
       persist(5, 'a'),
       broadcast(voteRequest({ term: 5, candidate: 'a', round: 2 })),
@@ -74,7 +74,7 @@ describe('rule 6: a pre-candidate asks about term + 1', () => {
     ]);
   });
 
-  test('but not before it would vote for itself: what it promised its leader binds it too', () => {
+  test('a pre-candidate with a quorum does not campaign until its own lease grant expires', () => {
     const node = follower();
     node.at(600).campaigns();
     expect(node.hears(preVoteGrant({ term: 6, voter: 'c', round: 1 }))).toEqual([]);
@@ -84,16 +84,16 @@ describe('rule 6: a pre-candidate asks about term + 1', () => {
     expect(node.elector.state).toBe('CANDIDATE');
   });
 
-  test('a leader that is heard after all ends it', () => {
-    const asker = preCandidate({ term: 5 });
-    expect(asker.hears(heartbeat({ term: 5, leader: 'b', round: 4 }))).toEqual([
+  test('a pre-candidate that receives a heartbeat of its term becomes a follower', () => {
+    const node = preCandidate({ term: 5 });
+    expect(node.hears(heartbeat({ term: 5, leader: 'b', round: 4 }))).toEqual([
       send('b', heartbeatResponse({ term: 5, voter: 'a', round: 4 })),
       change('PRE_CANDIDATE', 'FOLLOWER', 5, 'heardLeader'),
       leaderKnown('b', 5),
     ]);
   });
 
-  test('it is on by default, and a node without it campaigns at once', () => {
+  test('pre-vote is on by default, and a node without it campaigns directly at its timeout', () => {
     expect(new Subject().elector.settings.preVote).toBe(true);
     const node = started({ preVote: false });
     node.wakesUntil(499);
@@ -106,20 +106,20 @@ describe('rule 6: a pre-candidate asks about term + 1', () => {
   });
 });
 
-describe('rule 6: it asks again every few tens of milliseconds while it has no leader', () => {
+describe('rule 6: a node without a leader repeats its request every few tens of milliseconds', () => {
   test.each([
     [0, 15],
     [1 - 2 ** -32, 30],
-  ])('jittered: when the draw is %d, after %d ms', (drawn, everyMs) => {
+  ])('pre-vote requests are repeated with jitter: draw %d gives an interval of %d ms', (drawn, everyMs) => {
     let draw = 0;
     const node = follower({ draw: () => draw });
     draw = drawn;
     node.wakesUntil(1100);
-    const asked = node.wakesUntil(1100 + 10 * everyMs);
-    expect(asked).toEqual(Array.from({ length: 10 }, () => asks(6, 1)));
+    const requests = node.wakesUntil(1100 + 10 * everyMs);
+    expect(requests).toEqual(Array.from({ length: 10 }, () => preVoteBroadcast(6, 1)));
   });
 
-  test('for ever, in a new round every electionTimeoutMin, so that no old answer speaks for the present', () => {
+  test('pre-votes continue indefinitely, with a new round every electionTimeoutMin so that old responses expire', () => {
     const node = follower();
     node.wakesUntil(1100);
     const rounds = node.wakesUntil(61_100).flatMap((effect) => {
@@ -131,69 +131,69 @@ describe('rule 6: it asks again every few tens of milliseconds while it has no l
     expect(node.elector.term).toBe(5);
   });
 
-  test('a candidate repeats its vote request likewise: the same question in the same round', () => {
-    const asker = candidate();
+  test('a candidate repeats the same vote request in the same round', () => {
+    const node = candidate();
     const request = broadcast(voteRequest({ term: 5, candidate: 'a', round: 2 }));
-    expect(asker.wakesUntil(545)).toEqual([request, request, request]);
+    expect(node.wakesUntil(545)).toEqual([request, request, request]);
   });
 
-  test('asking begins as soon as a living leader would have been heard: long before votes are given', () => {
+  test('a node starts a pre-vote one heartbeat interval after startup, long before it may vote', () => {
     const node = started();
     expect(node.wakesUntil(99)).toEqual([]);
     expect(node.wakesUntil(100)).toEqual([
-      asks(5, 1),
+      preVoteBroadcast(5, 1),
       send('a', wordToOwnId({ term: 4, speaker: 1001, heard: 0 })),
       change('FOLLOWER', 'PRE_CANDIDATE', 4, 'electionTimeout'),
     ]);
   });
 });
 
-describe('rule 6: a grant carries the term that was asked for, a refusal the own term of who refuses', () => {
-  test('grant', () => {
+describe("rule 6: a grant carries the requested term, and a rejection the voter's term", () => {
+  test('a granted pre-vote carries the requested term', () => {
     const voter = started({ term: 4 }).at(500);
     expect(voter.hears(preVoteRequest({ term: 9, candidate: 'b' }))).toEqual([
       send('b', preVoteGrant({ term: 9, voter: 'a' })),
     ]);
   });
 
-  test('refusal', () => {
+  test("a rejected pre-vote carries the voter's term", () => {
     const voter = started({ term: 12 }).at(500);
     expect(voter.hears(preVoteRequest({ term: 9, candidate: 'b' }))).toEqual([
       send('b', preVoteRefusal({ term: 12, voter: 'a' })),
     ]);
   });
 
-  test('a pre-candidate that is behind takes the term over and asks again about the one after it', () => {
-    const asker = preCandidate();
-    expect(asker.hears(preVoteRefusal({ term: 12, voter: 'b', round: 1 }))).toEqual([persist(12)]);
-    expect(asker.elector.state).toBe('PRE_CANDIDATE');
-    expect(asker.wakesUntil(515)).toEqual([asks(13, 2)]);
+  test('a pre-candidate adopts the newer term of a rejection, and requests pre-votes for the next term', () => {
+    const node = preCandidate();
+    expect(node.hears(preVoteRefusal({ term: 12, voter: 'b', round: 1 }))).toEqual([persist(12)]);
+    expect(node.elector.state).toBe('PRE_CANDIDATE');
+    expect(node.wakesUntil(515)).toEqual([preVoteBroadcast(13, 2)]);
   });
 
-  test('so does a candidate', () => {
-    const asker = candidate();
-    expect(asker.hears(voteRefusal({ term: 12, voter: 'b', round: 2 }))).toEqual([
+  test('a candidate adopts the newer term of a rejection, and requests pre-votes for the next term', () => {
+    const node = candidate();
+    expect(node.hears(voteRefusal({ term: 12, voter: 'b', round: 2 }))).toEqual([
       persist(12),
       change('CANDIDATE', 'PRE_CANDIDATE', 12, 'newerTerm'),
     ]);
-    expect(asker.wakesUntil(515)).toEqual([asks(13, 3)]);
+    expect(node.wakesUntil(515)).toEqual([preVoteBroadcast(13, 3)]);
   });
 
-  test('even from an answer to an old round: a newer term is news whenever it comes', () => {
-    const asker = preCandidate();
-    expect(asker.hears(preVoteRefusal({ term: 12, voter: 'b', round: 777 }))).toEqual([persist(12)]);
+  test('a pre-candidate adopts a newer term even from a rejection of another round', () => {
+    const node = preCandidate();
+    expect(node.hears(preVoteRefusal({ term: 12, voter: 'b', round: 777 }))).toEqual([persist(12)]);
   });
 });
 
-describe('rule 6: answers count only for the round that asked', () => {
+describe('rule 6: a response counts only for the round of its request', () => {
   test.each([
     ['a pre-vote of another round', preVoteGrant({ term: 5, voter: 'b', round: 0 })],
-    ['a pre-vote about another term', preVoteGrant({ term: 6, voter: 'b', round: 1 })],
-    ['a vote, which nobody asked for', voteGrant({ term: 5, voter: 'b', round: 1 })],
+    ['a pre-vote for another term', preVoteGrant({ term: 6, voter: 'b', round: 1 })],
+    ['a vote that it did not request', voteGrant({ term: 5, voter: 'b', round: 1 })],
   ])('a pre-candidate does not count %s', (_name, grant) => {
-    const asker = preCandidate();
-    expect(asker.hears(grant)).toEqual([]);
-    expect(asker.elector.state).toBe('PRE_CANDIDATE');
+    const node = preCandidate();
+    expect(node.hears(grant)).toEqual([]);
+    expect(node.elector.state).toBe('PRE_CANDIDATE');
   });
 
   test.each([
@@ -201,32 +201,32 @@ describe('rule 6: answers count only for the round that asked', () => {
     ['a vote of another term', voteGrant({ term: 4, voter: 'b', round: 2 })],
     ['a pre-vote', preVoteGrant({ term: 5, voter: 'b', round: 2 })],
   ])('a candidate does not count %s', (_name, grant) => {
-    const asker = candidate();
-    expect(asker.hears(grant)).toEqual([]);
-    expect(asker.elector.state).toBe('CANDIDATE');
+    const node = candidate();
+    expect(node.hears(grant)).toEqual([]);
+    expect(node.elector.state).toBe('CANDIDATE');
   });
 
-  test('a follower counts nothing', () => {
+  test('a follower ignores granted votes and pre-votes', () => {
     const node = follower();
     expect(node.hears(voteGrant({ term: 5, voter: 'c', round: 1 }))).toEqual([]);
     expect(node.hears(preVoteGrant({ term: 6, voter: 'c', round: 1 }))).toEqual([]);
   });
 
-  test("rounds begin at random, so answers to a former self's question are not this one's", () => {
-    const asker = new Subject({ draw: 0.75 });
-    asker.start();
-    asker.wakesUntil(200);
-    expect(asker.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }))).toEqual([]);
-    const [request] = asker.at(asker.nextDeadlineMs).wakes();
-    expect(request).toEqual(asks(5, 0.75 * 2 ** 32 + 1));
+  test('rounds start at a random number, so responses to a previous incarnation do not match', () => {
+    const node = new Subject({ draw: 0.75 });
+    node.start();
+    node.wakesUntil(200);
+    expect(node.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }))).toEqual([]);
+    const [request] = node.at(node.nextDeadlineMs).wakes();
+    expect(request).toEqual(preVoteBroadcast(5, 0.75 * 2 ** 32 + 1));
   });
 
-  test('grants that are collected over a longer time than electionTimeoutMin do not add up', () => {
+  test('pre-votes that are granted in different rounds do not add up to a quorum', () => {
     const five = { cluster: { name: 'test', voters: ['a', 'b', 'c', 'd', 'e'] } };
-    const asker = preCandidate(five);
-    asker.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }));
-    asker.wakesUntil(615);
-    expect(asker.hears(preVoteGrant({ term: 5, voter: 'c', round: 2 }))).toEqual([]);
-    expect(asker.elector.state).toBe('PRE_CANDIDATE');
+    const node = preCandidate(five);
+    node.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }));
+    node.wakesUntil(615);
+    expect(node.hears(preVoteGrant({ term: 5, voter: 'c', round: 2 }))).toEqual([]);
+    expect(node.elector.state).toBe('PRE_CANDIDATE');
   });
 });

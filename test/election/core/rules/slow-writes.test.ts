@@ -16,8 +16,8 @@ import {
   voteGrant,
   voteRefusal,
   voteRequest,
-} from '../electors.js';
-import { WithoutMaxWait } from '../mutants/without-rounds.js';
+} from '../electors.ts';
+import { WithoutMaxWait } from '../mutants/without-rounds.ts';
 
 const FIVE = { name: 'test', voters: ['a', 'b', 'c', 'd', 'e'] };
 /** The end of the first round of a campaign that begins at 500. */
@@ -53,7 +53,7 @@ function winPreVote(subject, voters = ['b']) {
 }
 
 describe('a round that times out', () => {
-  test("during the candidate's own write is followed by another in the same term, without a write", () => {
+  test("a round that times out during the candidate's write is followed by another in the same term, without a write", () => {
     const subject = preCandidate();
     subject.isSlow = true;
     subject.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }));
@@ -61,14 +61,14 @@ describe('a round that times out', () => {
     expect(subject.at(ROUND_END_MS).wakes()).toEqual([broadcast(voteRequest({ term: 5, candidate: 'a', round: 3 }))]);
   });
 
-  test('has no say in the next: only a vote of the current round counts', () => {
+  test('a vote from a round that has timed out does not count in the next round', () => {
     const subject = slowCandidate(300);
     subject.wakesUntil(ROUND_END_MS);
     expect(subject.hears(voteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
     expect(requestsIn(subject.hears(voteGrant({ term: 5, voter: 'b', round: 3 })), 'heartbeat')).toHaveLength(1);
   });
 
-  test('is the only one that requests lease grants, and the next has the current position', () => {
+  test('only the first round of a term requests lease grants, and the next round carries the current position', () => {
     const subject = follower({ heir: 'a' });
     subject.isSlow = true;
     subject.position = Uint8Array.of(1);
@@ -81,44 +81,50 @@ describe('a round that times out', () => {
     });
   });
 
-  test('ends the candidacy if the position is unknown', () => {
+  test('a candidate whose position is unknown gives up when its round times out', () => {
     const subject = slowCandidate(300);
     subject.position = 'unknown';
     subject.wakesUntil(ROUND_END_MS);
     expect(subject.elector.state).toBe('PRE_CANDIDATE');
   });
 
-  test.each([{ preVote: false }, { interop: true }])('is followed by a new term with %o', (options) => {
-    const subject = new Subject({ ...options, cluster: { name: 'test', size: 3 } });
-    subject.start();
-    subject.isSlow = true;
-    subject.wakesUntil(1_300);
-    subject.writes();
-    const requests = requestsIn(subject.wakesUntil(5_000));
-    expect(new Set(requests.map(({ term, round }) => `${term} ${round}`)).size).toBe(
-      new Set(requests.map(({ term }) => term)).size,
-    );
-    expect(subject.elector.term).toBe(6);
-  });
+  test.each([{ preVote: false }, { interop: true }])(
+    'with %o, a round that times out is followed by a new term',
+    (options) => {
+      const subject = new Subject({ ...options, cluster: { name: 'test', size: 3 } });
+      subject.start();
+      subject.isSlow = true;
+      subject.wakesUntil(1_300);
+      subject.writes();
+      const requests = requestsIn(subject.wakesUntil(5_000));
+      expect(new Set(requests.map(({ term, round }) => `${term} ${round}`)).size).toBe(
+        new Set(requests.map(({ term }) => term)).size,
+      );
+      expect(subject.elector.term).toBe(6);
+    },
+  );
 });
 
 describe('a candidate that gets no response', () => {
-  test('gives up after one round if its own write was fast', () => {
+  test('a candidate without responses gives up after one round if its own write was fast', () => {
     expect(candidacyMs(slowCandidate(200))).toBeCloseTo(LEASE_MS - 200);
   });
 
-  test.each([300, 800, 4_000])('waits for two more writes like its own of %i ms, and ends that round', (writeMs) => {
-    const lastedMs = candidacyMs(slowCandidate(writeMs));
-    expect(lastedMs).toBeGreaterThanOrEqual(2 * writeMs);
-    expect(lastedMs).toBeLessThan(2 * writeMs + LEASE_MS);
-  });
+  test.each([300, 800, 4_000])(
+    'a candidate whose write took %i ms waits twice that long for votes, and then finishes the round',
+    (writeMs) => {
+      const lastedMs = candidacyMs(slowCandidate(writeMs));
+      expect(lastedMs).toBeGreaterThanOrEqual(2 * writeMs);
+      expect(lastedMs).toBeLessThan(2 * writeMs + LEASE_MS);
+    },
+  );
 
-  test('waits for eight election timeouts at most, however long its write has stalled', () => {
+  test('a candidate waits at most eight election timeouts for votes, however long its write stalled', () => {
     expect(candidacyMs(slowCandidate(60_000))).toBeLessThan(8_000 + LEASE_MS);
     expect(candidacyMs(slowCandidate(60_000, { make: (start) => new WithoutMaxWait(start) }))).toBeGreaterThan(120_000);
   });
 
-  test('waits longer in each further candidacy, until it has followed a leader', () => {
+  test('a node waits longer for votes after each candidacy that times out, until it follows a leader', () => {
     const subject = slowCandidate(0);
     const rounds = () => Math.round(candidacyMs(subject) / LEASE_MS);
     const next = () => winPreVote(subject) && rounds();
@@ -134,12 +140,12 @@ describe('a candidate with a slow write that a rival has rejected', () => {
     for (const voter of voters) subject.hears(voteRefusal({ term: 5, voter, round }));
   };
 
-  test('does not wait for a voter that was silent in the pre-vote too', () => {
+  test('a rejected candidate with a slow write does not wait for a voter that was silent in the pre-vote too', () => {
     const subject = slowCandidate(2_000);
     expect(candidacyMs(subject, rejectedBy(subject, ['b']))).toBeLessThan(LEASE_MS);
   });
 
-  test('waits for one that granted the pre-vote, even after the campaign had begun', () => {
+  test('a rejected candidate with a slow write waits for a voter that granted its pre-vote, even belatedly', () => {
     const subject = slowCandidate(2_000, { cluster: FIVE, voters: ['b', 'c', 'd'] });
     expect(candidacyMs(subject, rejectedBy(subject, ['b', 'c']))).toBeGreaterThanOrEqual(4_000);
   });
@@ -148,7 +154,7 @@ describe('a candidate with a slow write that a rival has rejected', () => {
     [2, 60],
     [300, 1_200],
     [30_000, 2_000],
-  ])('backs off after a loss: with a write of %i ms, for up to %i ms', (writeMs, backoffMs) => {
+  ])('a candidate that loses after a write of %i ms backs off for up to %i ms', (writeMs, backoffMs) => {
     let draw = 0;
     const subject = slowCandidate(writeMs, { draw: () => draw });
     const { round } = requestsIn(subject.wakesUntil(subject.instant.nowMs + 20)).at(-1);
@@ -158,7 +164,7 @@ describe('a candidate with a slow write that a rival has rejected', () => {
   });
 });
 
-test('a winner has time for its first lease, though the slow votes came at the end of a round', () => {
+test('a winner has time to get its first lease even if slow votes arrive at the end of a round', () => {
   const subject = slowCandidate(300);
   subject.wakesUntil(ROUND_END_MS - 1);
   subject.hears(voteGrant({ term: 5, voter: 'b', round: 2 }));
@@ -175,12 +181,12 @@ describe('a rejection by a candidate of term 5', () => {
     return subject.at(500 + writeMs);
   }
 
-  test('names no newer term while it waits for a slow write', () => {
+  test("a rejection that waits for a slow write names no term above the requester's", () => {
     expect(writingSince(300).hears(preVoteRequest({ term: 5 }))).toEqual([send('b', preVoteRefusal({ term: 4 }))]);
     expect(writingSince(300).hears(voteRequest({ term: 4 }))).toEqual([send('b', voteRefusal({ term: 4 }))]);
   });
 
-  test('names it before the write is slow, and after it has ended', () => {
+  test('a rejection names the newer term before the write counts as slow, and after the write completes', () => {
     const rejection = [send('b', preVoteRefusal({ term: 5 }))];
     expect(writingSince(200).hears(preVoteRequest({ term: 5 }))).toEqual(rejection);
     expect(slowCandidate(300).hears(preVoteRequest({ term: 5 }))).toEqual(rejection);

@@ -1,4 +1,4 @@
-// Rule 11.
+// Rule 11, stale leader.
 import { describe, expect, test } from 'vitest';
 import {
   change,
@@ -12,14 +12,14 @@ import {
   preVoteRequest,
   Subject,
   send,
-} from '../electors.js';
+} from '../electors.ts';
 
-describe('rule 11: a stale leader learns', () => {
+describe('rule 11: a stale leader learns the newer term', () => {
   test.each([
     ['a follower', () => follower()],
     ['a leader', () => leader()],
     ['a pre-candidate', () => preCandidate({ term: 5 })],
-  ])('%s answers a heartbeat of an old term with the newer term, and heeds it in nothing else', (_name, make) => {
+  ])('%s responds to a heartbeat of an old term with its own term, and otherwise ignores it', (_name, make) => {
     const node = make();
     const before = [node.elector.state, node.elector.leader, node.nextDeadlineMs];
     expect(node.hears(heartbeat({ term: 3, leader: 'c', round: 80 }))).toEqual([
@@ -28,7 +28,7 @@ describe('rule 11: a stale leader learns', () => {
     expect([node.elector.state, node.elector.leader, node.nextDeadlineMs]).toEqual(before);
   });
 
-  test('by such an answer, the stale leader stops', () => {
+  test('a leader steps down on a heartbeat response with a newer term', () => {
     expect(leader().hears(heartbeatResponse({ term: 9, voter: 'c', round: 1 }))).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'newerTerm'),
       persist(9),
@@ -36,34 +36,34 @@ describe('rule 11: a stale leader learns', () => {
     ]);
   });
 
-  test('an unlisted node stops it too, but only with a term that an unlisted leader has reached', () => {
-    const chief = leader();
-    const hears = (message) => chief.hears(message).filter(({ kind }) => kind !== 'report');
+  test('a response from an unlisted node deposes a leader only with a term that an unlisted leader has reached', () => {
+    const leaderNode = leader();
+    const receive = (message) => leaderNode.hears(message).filter(({ kind }) => kind !== 'report');
     const response = (term: number) => heartbeatResponse({ term, voter: 'y', round: 0 });
-    expect(hears(response(9))).toEqual([]);
-    expect(hears(heartbeat({ term: 9, leader: 'x', round: 1 }))).toEqual([]);
-    expect(hears(response(10))).toEqual([]);
-    expect(hears(response(9))).toEqual([
+    expect(receive(response(9))).toEqual([]);
+    expect(receive(heartbeat({ term: 9, leader: 'x', round: 1 }))).toEqual([]);
+    expect(receive(response(10))).toEqual([]);
+    expect(receive(response(9))).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'newerTerm'),
       persist(9),
       leaderKnown(undefined, 9),
     ]);
   });
 
-  test('the news is no answer: a leader that leads again gets no lease by it, for rounds count anew in each term', () => {
-    const chief = leader();
-    chief.wakesUntil(900);
-    const leaseLeftMs = chief.elector.leaseLeftMs(chief.instant);
-    // The heartbeat that a sent as the leader of term 3, with round 5, reaches b only now. b has not heard the round 5
-    // of the present term.
+  test('a response to a heartbeat of an old term does not extend the lease, because rounds restart in each term', () => {
+    const leaderNode = leader();
+    leaderNode.wakesUntil(900);
+    const leaseLeftMs = leaderNode.elector.leaseLeftMs(leaderNode.instant);
+    // Node a also led term 3, and its heartbeat of round 5 from that term reaches b late. Node b has not received
+    // round 5 of the current term.
     const voter = follower({ id: 'b', leader: 'a' });
-    const news = voter.hears(heartbeat({ term: 3, leader: 'a', round: 5 }));
-    for (const effect of news) if (effect.kind === 'send') chief.hears(effect.message);
-    expect(news).toHaveLength(1);
-    expect(chief.elector.leaseLeftMs(chief.instant)).toBe(leaseLeftMs);
+    const effects = voter.hears(heartbeat({ term: 3, leader: 'a', round: 5 }));
+    for (const effect of effects) if (effect.kind === 'send') leaderNode.hears(effect.message);
+    expect(effects).toHaveLength(1);
+    expect(leaderNode.elector.leaseLeftMs(leaderNode.instant)).toBe(leaseLeftMs);
   });
 
-  test('a returning former leader follows: no bullying', () => {
+  test('a stale leader that receives a heartbeat of a newer term follows its sender', () => {
     expect(leader().hears(heartbeat({ term: 6, leader: 'c', round: 40 }))).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'newerTerm'),
       persist(6),
@@ -72,25 +72,25 @@ describe('rule 11: a stale leader learns', () => {
     ]);
   });
 
-  test('an old heartbeat never names the leader of a new term', () => {
+  test('a heartbeat of an old term does not change the known leader', () => {
     const node = follower();
     node.hears(heartbeat({ term: 4, leader: 'c', round: 9 }));
     expect(node.elector.leader).toBe('b');
   });
 });
 
-describe('rule 11: a node that was cut off does not raise the term', () => {
-  test('however long it is alone', () => {
+describe('rule 11: a partitioned node does not raise the term', () => {
+  test('a partitioned node keeps its term, however long the partition lasts', () => {
     const node = new Subject({ term: 5 });
     node.start();
     node.wakesUntil(100_000);
     expect([node.elector.term, node.elector.state]).toEqual([5, 'PRE_CANDIDATE']);
   });
 
-  test('so, when it is back, the leader stays and the voters refuse it', () => {
-    const chief = leader();
-    chief.hears(preVoteRequest({ term: 6, candidate: 'c' }));
-    expect(chief.isLeader).toBe(true);
+  test('a pre-vote request from a returning node disrupts neither the leader nor its followers', () => {
+    const leaderNode = leader();
+    leaderNode.hears(preVoteRequest({ term: 6, candidate: 'c' }));
+    expect(leaderNode.isLeader).toBe(true);
     const voter = follower();
     voter.hears(preVoteRequest({ term: 6, candidate: 'c' }));
     expect([voter.elector.term, voter.elector.leader]).toEqual([5, 'b']);

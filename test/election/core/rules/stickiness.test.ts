@@ -21,10 +21,10 @@ import {
   voteRefusal,
   voteRequest,
   wordToOwnId,
-} from '../electors.js';
+} from '../electors.ts';
 
-describe('rule 7: for electionTimeoutMin after it last heard its leader, a voter refuses', () => {
-  test('votes, without taking over the term', () => {
+describe('rule 7: a voter rejects candidates for electionTimeoutMin after a heartbeat', () => {
+  test('a voter rejects votes during its lease grant, without adopting their term', () => {
     const voter = follower();
     expect(voter.at(999).hears(voteRequest({ term: 9, candidate: 'c' }))).toEqual([
       send('c', voteRefusal({ term: 5, voter: 'a', retryAfterMs: 1 })),
@@ -32,7 +32,7 @@ describe('rule 7: for electionTimeoutMin after it last heard its leader, a voter
     expect(voter.elector.term).toBe(5);
   });
 
-  test('pre-votes', () => {
+  test('a voter rejects pre-votes during its lease grant', () => {
     expect(
       follower()
         .at(999)
@@ -40,7 +40,7 @@ describe('rule 7: for electionTimeoutMin after it last heard its leader, a voter
     ).toEqual([send('c', preVoteRefusal({ term: 5, voter: 'a', retryAfterMs: 1 }))]);
   });
 
-  test('and not a moment longer', () => {
+  test('a voter grants votes and pre-votes as soon as its lease grant expires', () => {
     expect(
       follower()
         .at(1000)
@@ -53,7 +53,7 @@ describe('rule 7: for electionTimeoutMin after it last heard its leader, a voter
     ).toEqual([persist(6, 'c'), send('c', voteGrant({ term: 6, voter: 'a' })), leaderKnown(undefined, 6)]);
   });
 
-  test('each heartbeat renews the promise', () => {
+  test('each heartbeat renews the lease grant', () => {
     const voter = follower();
     voter.at(900).hears(heartbeat({ term: 5, leader: 'b', round: 3 }));
     expect(voter.at(1399).hears(preVoteRequest({ term: 6, candidate: 'c' }))).toEqual([
@@ -61,7 +61,7 @@ describe('rule 7: for electionTimeoutMin after it last heard its leader, a voter
     ]);
   });
 
-  test('a repeated or overtaken heartbeat does not, and is not answered', () => {
+  test('a duplicate or reordered heartbeat gets no response, and does not renew the lease grant', () => {
     const voter = follower();
     expect(voter.at(900).hears(heartbeat({ term: 5, leader: 'b', round: 2 }))).toEqual([]);
     expect(voter.at(900).hears(heartbeat({ term: 5, leader: 'b', round: 1 }))).toEqual([]);
@@ -70,7 +70,7 @@ describe('rule 7: for electionTimeoutMin after it last heard its leader, a voter
     ]);
   });
 
-  test('a heartbeat of an old term does not', () => {
+  test('a voter grants no lease for a heartbeat of an old term', () => {
     const voter = preCandidate();
     voter.hears(heartbeat({ term: 3, leader: 'b', round: 99 }));
     expect(voter.hears(preVoteRequest({ term: 5, candidate: 'c' }))).toEqual([
@@ -78,7 +78,7 @@ describe('rule 7: for electionTimeoutMin after it last heard its leader, a voter
     ]);
   });
 
-  test('the promise outlives the term: news of a newer one does not free the voter', () => {
+  test('a lease grant still holds after the voter adopts a newer term', () => {
     const voter = follower();
     voter.hears(preVoteRefusal({ term: 8, voter: 'c' }));
     expect(voter.elector.term).toBe(8);
@@ -87,15 +87,15 @@ describe('rule 7: for electionTimeoutMin after it last heard its leader, a voter
     ]);
   });
 
-  test('so it refuses its own leader too, should that ask for votes', () => {
+  test('a voter rejects a vote request even from the leader that holds its lease grant', () => {
     expect(follower().hears(voteRequest({ term: 6, candidate: 'b' }))).toEqual([
       send('b', voteRefusal({ term: 5, voter: 'a', retryAfterMs: 500 })),
     ]);
   });
 });
 
-describe('rule 7: for electionTimeoutMin after it starts, a voter refuses', () => {
-  test('votes', () => {
+describe('rule 7: a voter rejects candidates for electionTimeoutMin after it starts', () => {
+  test('a voter rejects votes during its startup wait, without adopting their term', () => {
     const voter = started();
     expect(voter.at(499).hears(voteRequest({ term: 9, candidate: 'c' }))).toEqual([
       send('c', voteRefusal({ term: 4, voter: 'a', retryAfterMs: 1 })),
@@ -103,7 +103,7 @@ describe('rule 7: for electionTimeoutMin after it starts, a voter refuses', () =
     expect(voter.elector.term).toBe(4);
   });
 
-  test('pre-votes, and not a moment longer', () => {
+  test('a voter rejects pre-votes during its startup wait, and grants them as soon as it ends', () => {
     const voter = started();
     expect(voter.at(499).hears(preVoteRequest({ term: 5, candidate: 'c' }))).toEqual([
       send('c', preVoteRefusal({ term: 4, voter: 'a', retryAfterMs: 1 })),
@@ -113,20 +113,20 @@ describe('rule 7: for electionTimeoutMin after it starts, a voter refuses', () =
     ]);
   });
 
-  test('its own included: it does not campaign, however many would vote for it', () => {
-    const asker = started();
-    asker.wakesUntil(400);
-    asker.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }));
-    asker.hears(preVoteGrant({ term: 5, voter: 'c', round: 1 }));
-    asker.wakesUntil(499);
-    expect(asker.elector.state).toBe('PRE_CANDIDATE');
-    asker.wakesUntil(500);
-    expect(asker.elector.state).toBe('CANDIDATE');
+  test('a node does not campaign during its startup wait, even if all peers grant its pre-vote', () => {
+    const node = started();
+    node.wakesUntil(400);
+    node.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }));
+    node.hears(preVoteGrant({ term: 5, voter: 'c', round: 1 }));
+    node.wakesUntil(499);
+    expect(node.elector.state).toBe('PRE_CANDIDATE');
+    node.wakesUntil(500);
+    expect(node.elector.state).toBe('CANDIDATE');
   });
 });
 
-describe('rule 7: a node whose log is new waits electionTimeoutMax', () => {
-  test('before it votes', () => {
+describe('rule 7: a node with a new vote file waits electionTimeoutMax', () => {
+  test('a node with a new vote file waits electionTimeoutMax before it votes', () => {
     const voter = started({ isNew: true, term: 0 });
     expect(voter.at(999).hears(voteRequest({ term: 1, candidate: 'c' }))).toEqual([
       send('c', voteRefusal({ term: 0, voter: 'a', retryAfterMs: 1 })),
@@ -137,13 +137,13 @@ describe('rule 7: a node whose log is new waits electionTimeoutMax', () => {
     ]);
   });
 
-  test('before it campaigns', () => {
+  test('a node with a new vote file does not campaign before electionTimeoutMax', () => {
     const node = started({ isNew: true, term: 0, preVote: false });
     node.wakesUntil(999);
     expect(node.elector.state).toBe('FOLLOWER');
   });
 
-  test('and a term that it learns meanwhile is written as a new log still, so that a crash does not shorten it', () => {
+  test('a vote file stays marked as new when a term is persisted during the wait, so a crash cannot shorten the wait', () => {
     const voter = started({ isNew: true, term: 0 });
     expect(voter.at(300).hears(heartbeat({ term: 5, leader: 'b', round: 3 }))).toEqual([
       persist(5, undefined, { isNew: true }),
@@ -151,7 +151,7 @@ describe('rule 7: a node whose log is new waits electionTimeoutMax', () => {
     ]);
   });
 
-  test('and promises a leader nothing meanwhile, since it may have lost a newer term; then it does', () => {
+  test('a node with a new vote file grants no lease until its wait ends, because it may have lost a newer term', () => {
     const voter = started({ isNew: true, term: 0 });
     voter.at(300).hears(heartbeat({ term: 5, leader: 'b', round: 3 }));
     expect(voter.at(800).hears(heartbeat({ term: 5, leader: 'b', round: 4 }))).toEqual([]);
@@ -161,14 +161,14 @@ describe('rule 7: a node whose log is new waits electionTimeoutMax', () => {
     ]);
   });
 
-  test('when the wait is over the log is written as one like any other', () => {
+  test('a vote file is persisted as no longer new when the wait ends', () => {
     const voter = started({ isNew: true, term: 0 });
     voter.at(900).hears(heartbeat({ term: 5, leader: 'b', round: 3 }));
     voter.wakesUntil(999);
     expect(voter.at(1000).wakes()).toEqual([persist(5), send('a', wordToOwnId({ term: 5, speaker: 1001, heard: 0 }))]);
   });
 
-  test('a restart with that log waits electionTimeoutMin', () => {
+  test('a node that restarts with an existing vote file votes after only electionTimeoutMin', () => {
     const voter = started({ isNew: false, term: 5 });
     expect(
       voter
@@ -179,10 +179,10 @@ describe('rule 7: a node whose log is new waits electionTimeoutMax', () => {
   });
 });
 
-describe('rule 7: a node whose log is new votes in no term in which a lost log may have voted', () => {
+describe('rule 7: a node with a new vote file votes in no term in which a lost file may have voted', () => {
   const fresh = { isNew: true, term: 0, firstTerm: 900 };
 
-  test('it refuses a vote in a lower term and says from which term on it votes; the next process owes the same', () => {
+  test('a node with a new vote file rejects terms below firstTerm, names firstTerm, and keeps the file marked as new', () => {
     const voter = started(fresh).at(1000);
     expect(voter.hears(voteRequest({ term: 5, candidate: 'c' }))).toEqual([
       persist(5, undefined, { isNew: true }),
@@ -193,7 +193,7 @@ describe('rule 7: a node whose log is new votes in no term in which a lost log m
     ]);
   });
 
-  test('it votes in that term, and its log is new no more', () => {
+  test('a node with a new vote file votes in firstTerm, and the file is then no longer new', () => {
     const voter = started(fresh);
     voter.wakesUntil(1000);
     expect(voter.hears(voteRequest({ term: 900, candidate: 'c' }))).toContainEqual(persist(900, 'c'));
@@ -202,7 +202,7 @@ describe('rule 7: a node whose log is new votes in no term in which a lost log m
     ]);
   });
 
-  test('it follows a leader of a lower term and promises it to vote for nobody else', () => {
+  test('a node with a new vote file follows a leader below firstTerm, and marks its responses with newLog', () => {
     const voter = started(fresh);
     voter.wakesUntil(1000);
     expect(voter.hears(heartbeat({ term: 5, leader: 'b' }))).toEqual([
@@ -213,24 +213,24 @@ describe('rule 7: a node whose log is new votes in no term in which a lost log m
     ]);
   });
 
-  test('it stands for election in that term', () => {
-    const asker = started(fresh);
-    expect(asker.wakesUntil(1000)).toContainEqual(broadcast(preVoteRequest({ term: 900, candidate: 'a', round: 1 })));
-    asker.wakesUntil(1020);
-    expect(asker.hears(preVoteGrant({ term: 900, voter: 'b', round: 2 }))).toContainEqual(persist(900, 'a'));
+  test('a node with a new vote file campaigns in firstTerm', () => {
+    const node = started(fresh);
+    expect(node.wakesUntil(1000)).toContainEqual(broadcast(preVoteRequest({ term: 900, candidate: 'a', round: 1 })));
+    node.wakesUntil(1020);
+    expect(node.hears(preVoteGrant({ term: 900, voter: 'b', round: 2 }))).toContainEqual(persist(900, 'a'));
   });
 
-  test('whoever asks it asks about that term next, also within the wait', () => {
-    const asker = preCandidate();
-    expect(asker.hears(preVoteRefusal({ term: 4, voter: 'b', round: 1, retryAfterMs: 300, leastTerm: 900 }))).toEqual(
+  test('a pre-candidate skips to the leastTerm of a rejection, even if that voter is still in its startup wait', () => {
+    const node = preCandidate();
+    expect(node.hears(preVoteRefusal({ term: 4, voter: 'b', round: 1, retryAfterMs: 300, leastTerm: 900 }))).toEqual(
       [],
     );
-    expect(asker.wakesUntil(515)).toEqual([broadcast(preVoteRequest({ term: 900, candidate: 'a', round: 2 }))]);
-    expect(asker.hears(preVoteGrant({ term: 5, voter: 'c', round: 1 }))).toEqual([]);
-    expect(asker.hears(preVoteGrant({ term: 900, voter: 'c', round: 2 }))).toContainEqual(persist(900, 'a'));
+    expect(node.wakesUntil(515)).toEqual([broadcast(preVoteRequest({ term: 900, candidate: 'a', round: 2 }))]);
+    expect(node.hears(preVoteGrant({ term: 5, voter: 'c', round: 1 }))).toEqual([]);
+    expect(node.hears(preVoteGrant({ term: 900, voter: 'c', round: 2 }))).toContainEqual(persist(900, 'a'));
   });
 
-  test('a candidate goes on without it, and a leader leads on', () => {
+  test('a rejection with leastTerm does not stop a candidate from winning with other votes and leading', () => {
     const node = candidate();
     const refusal = voteRefusal({ term: 5, voter: 'c', round: 2, leastTerm: 900 });
     expect(node.hears(refusal)).toEqual([]);
@@ -240,7 +240,7 @@ describe('rule 7: a node whose log is new votes in no term in which a lost log m
     expect(node.isLeader).toBe(true);
   });
 
-  test('one that was told that no log can be lost votes in any', () => {
+  test('a node with a new vote file and a firstTerm of 1 votes in term 1', () => {
     const voter = started({ ...fresh, firstTerm: 1 });
     expect(voter.at(1000).hears(voteRequest({ term: 1, candidate: 'c' }))).toContainEqual(
       send('c', voteGrant({ term: 1, voter: 'a' })),
@@ -248,28 +248,28 @@ describe('rule 7: a node whose log is new votes in no term in which a lost log m
   });
 });
 
-describe('rule 7: a leader whose lease holds refuses too', () => {
-  test('votes, without taking over the term', () => {
-    const chief = leader();
-    expect(chief.at(952).hears(voteRequest({ term: 9, candidate: 'c' }))).toEqual([
+describe('rule 7: a leader with a valid lease rejects candidates too', () => {
+  test('a leader with a valid lease rejects votes, without adopting their term', () => {
+    const leaderNode = leader();
+    expect(leaderNode.at(952).hears(voteRequest({ term: 9, candidate: 'c' }))).toEqual([
       send('c', voteRefusal({ term: 5, voter: 'a' })),
     ]);
-    expect(chief.isLeader).toBe(true);
+    expect(leaderNode.isLeader).toBe(true);
   });
 
-  test('votes in the name of an outgoing leader, which cannot be this one', () => {
+  test("a leader with a valid lease rejects the vote request of another leader's transfer", () => {
     expect(leader().hears(voteRequest({ term: 9, candidate: 'c', transferTerm: 8 }))).toEqual([
       send('c', voteRefusal({ term: 5, voter: 'a' })),
     ]);
   });
 
-  test('pre-votes', () => {
+  test('a leader with a valid lease rejects pre-votes', () => {
     expect(leader().hears(preVoteRequest({ term: 6, candidate: 'c' }))).toEqual([
       send('c', preVoteRefusal({ term: 5, voter: 'a' })),
     ]);
   });
 
-  test('one whose lease has run out does not: it gives up, and then votes', () => {
+  test('a leader whose lease has expired steps down, and then grants a vote in a newer term', () => {
     expect(
       leader()
         .at(953)
@@ -282,7 +282,7 @@ describe('rule 7: a leader whose lease holds refuses too', () => {
     ]);
   });
 
-  test('one that has won and has no lease yet does not', () => {
+  test('an election winner without a lease grants a vote in a newer term', () => {
     expect(elected().hears(voteRequest({ term: 9, candidate: 'c' }))).toEqual([
       persist(9, 'c'),
       send('c', voteGrant({ term: 9, voter: 'a' })),
@@ -291,40 +291,43 @@ describe('rule 7: a leader whose lease holds refuses too', () => {
   });
 });
 
-describe('rule 7: a refusal may say how long it will last, so that the asker comes back then', () => {
-  test('and somewhat later, at random, so that askers leave each other room', () => {
-    const asker = preCandidate();
-    asker.wakesUntil(505);
-    expect(asker.nextDeadlineMs).toBe(520);
-    // Sooner than it would have asked anyway? Then the hint is followed; here 1 ms plus the least jitter is later.
-    asker.at(506).hears(preVoteRefusal({ term: 4, voter: 'b', round: 1, retryAfterMs: 1 }));
-    expect(asker.nextDeadlineMs).toBe(520);
+describe('rule 7: a rejection can say how much of the grant is left, so that the candidate retries then', () => {
+  test('an ordinary pre-candidate keeps its next retry if the hint plus jitter would be later', () => {
+    const node = preCandidate();
+    node.wakesUntil(505);
+    expect(node.nextDeadlineMs).toBe(520);
+    // A hint is followed only if it brings the retry forward. Here, 1 ms plus the minimum jitter would be later.
+    node.at(506).hears(preVoteRefusal({ term: 4, voter: 'b', round: 1, retryAfterMs: 1 }));
+    expect(node.nextDeadlineMs).toBe(520);
   });
 
-  test('the heir so that it arrives exactly then', () => {
-    const heir = follower({ heir: 'a' });
-    heir.wakesUntil(1000);
-    expect(heir.elector.state).toBe('PRE_CANDIDATE');
-    expect(heir.nextDeadlineMs).toBe(1015);
-    expect(heir.at(1002).hears(preVoteRefusal({ term: 5, voter: 'c', round: 1, retryAfterMs: 3 }))).toEqual([]);
-    expect(heir.nextDeadlineMs).toBe(1003);
+  test("the designated successor times its retry to arrive exactly when the voter's lease grant expires", () => {
+    const successor = follower({ heir: 'a' });
+    successor.wakesUntil(1000);
+    expect(successor.elector.state).toBe('PRE_CANDIDATE');
+    expect(successor.nextDeadlineMs).toBe(1015);
+    expect(successor.at(1002).hears(preVoteRefusal({ term: 5, voter: 'c', round: 1, retryAfterMs: 3 }))).toEqual([]);
+    expect(successor.nextDeadlineMs).toBe(1003);
   });
 
-  test('a hint that is never over is not followed for ever: 16 of them a round', () => {
-    const heir = follower({ heir: 'a' });
-    heir.wakesUntil(1000);
-    let asked = 0;
+  test('a pre-candidate follows at most 16 retry hints per round', () => {
+    const successor = follower({ heir: 'a' });
+    successor.wakesUntil(1000);
+    let requestCount = 0;
     for (let nowMs = 1000; nowMs < 1200; nowMs++) {
-      heir.at(nowMs).hears(preVoteRefusal({ term: 5, voter: 'c', round: 1, retryAfterMs: 1 }));
-      asked += heir.at(nowMs + 1).wakes().length;
+      successor.at(nowMs).hears(preVoteRefusal({ term: 5, voter: 'c', round: 1, retryAfterMs: 1 }));
+      requestCount += successor.at(nowMs + 1).wakes().length;
     }
-    expect(asked).toBe(16 + Math.floor((1200 - 1016) / 15));
+    expect(requestCount).toBe(16 + Math.floor((1200 - 1016) / 15));
   });
 
-  test.each([0, 1e15, Number.MAX_SAFE_INTEGER])('a hint of %d ms delays nothing', (retryAfterMs) => {
-    const asker = preCandidate();
-    const before = asker.nextDeadlineMs;
-    asker.hears(preVoteRefusal({ term: 4, voter: 'b', round: 1, retryAfterMs }));
-    expect(asker.nextDeadlineMs).toBe(before);
-  });
+  test.each([0, 1e15, Number.MAX_SAFE_INTEGER])(
+    'a retry hint of %d ms does not delay the next request',
+    (retryAfterMs) => {
+      const node = preCandidate();
+      const before = node.nextDeadlineMs;
+      node.hears(preVoteRefusal({ term: 4, voter: 'b', round: 1, retryAfterMs }));
+      expect(node.nextDeadlineMs).toBe(before);
+    },
+  );
 });

@@ -13,11 +13,11 @@ import {
   type Subject,
   voteGrant,
   voteRefusal,
-} from '../electors.js';
+} from '../electors.ts';
 
 const FIVE = { cluster: { name: 'test', voters: ['a', 'b', 'c', 'd', 'e'] } };
 
-/** Of five voters, in term 5, at 500, in round 2, with its own vote alone. */
+/** A candidate among five voters: in term 5 and round 2, at 500, with only its own vote. */
 function candidateOfFive(): Subject {
   const subject = preCandidate(FIVE);
   for (const voter of ['b', 'c']) subject.hears(preVoteGrant({ term: 5, voter, round: 1 }));
@@ -27,48 +27,48 @@ function candidateOfFive(): Subject {
 const victory = [broadcast(heartbeat({ term: 5, leader: 'a', round: 1 }))];
 
 describe('diss. 3.4: a candidate wins with the votes of a majority', () => {
-  test('of three: its own and one more', () => {
+  test('a candidate among three voters wins with its own vote and one more', () => {
     expect(candidate().hears(voteGrant({ term: 5, voter: 'c', round: 2 }))).toEqual(victory);
   });
 
-  test('of five: its own and two more', () => {
-    const asker = candidateOfFive();
-    expect(asker.hears(voteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
-    expect(asker.hears(voteGrant({ term: 5, voter: 'e', round: 2 }))).toEqual(victory);
+  test('a candidate among five voters wins with its own vote and two more', () => {
+    const node = candidateOfFive();
+    expect(node.hears(voteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
+    expect(node.hears(voteGrant({ term: 5, voter: 'e', round: 2 }))).toEqual(victory);
   });
 
-  test('of four: its own and two more, for two against two is no majority', () => {
-    const asker = preCandidate({ cluster: { name: 'test', voters: ['a', 'b', 'c', 'd'] } });
-    for (const voter of ['b', 'c']) asker.hears(preVoteGrant({ term: 5, voter, round: 1 }));
-    expect(asker.hears(voteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
-    expect(asker.hears(voteGrant({ term: 5, voter: 'c', round: 2 }))).toEqual(victory);
+  test('a candidate among four voters needs its own vote and two more, because half is no majority', () => {
+    const node = preCandidate({ cluster: { name: 'test', voters: ['a', 'b', 'c', 'd'] } });
+    for (const voter of ['b', 'c']) node.hears(preVoteGrant({ term: 5, voter, round: 1 }));
+    expect(node.hears(voteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
+    expect(node.hears(voteGrant({ term: 5, voter: 'c', round: 2 }))).toEqual(victory);
   });
 });
 
 describe('rule 2: votes are a set of voter ids', () => {
-  test('a grant that arrives twice counts once', () => {
-    const asker = candidateOfFive();
+  test('a vote that arrives repeatedly counts once', () => {
+    const node = candidateOfFive();
     for (let times = 0; times < 5; times++) {
-      expect(asker.hears(voteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
+      expect(node.hears(voteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
     }
-    expect(asker.elector.state).toBe('CANDIDATE');
+    expect(node.elector.state).toBe('CANDIDATE');
   });
 
-  test('so does a pre-vote grant', () => {
-    const asker = preCandidate(FIVE);
+  test('a pre-vote that arrives repeatedly counts once', () => {
+    const node = preCandidate(FIVE);
     for (let times = 0; times < 5; times++) {
-      expect(asker.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }))).toEqual([]);
+      expect(node.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }))).toEqual([]);
     }
-    expect(asker.elector.state).toBe('PRE_CANDIDATE');
+    expect(node.elector.state).toBe('PRE_CANDIDATE');
   });
 
-  test('a voter that restarts between two grants is still one voter', () => {
-    const asker = candidateOfFive();
-    asker.hears(voteGrant({ term: 5, voter: 'b', round: 2 }));
-    expect(asker.hears(voteGrant({ term: 5, voter: 'b', round: 2, incarnation: 77 }))).toEqual([]);
+  test('a voter that votes again after a restart counts once', () => {
+    const node = candidateOfFive();
+    node.hears(voteGrant({ term: 5, voter: 'b', round: 2 }));
+    expect(node.hears(voteGrant({ term: 5, voter: 'b', round: 2, incarnation: 77 }))).toEqual([]);
   });
 
-  test("an unlisted voter's vote never counts where voters are listed, and is reported", () => {
+  test('a vote from an unlisted voter is reported and does not count', () => {
     expect(candidate().hears(voteGrant({ term: 5, voter: 'x', round: 2 }))).toEqual([
       report(
         'UNLISTED_VOTER',
@@ -77,64 +77,64 @@ describe('rule 2: votes are a set of voter ids', () => {
     ]);
   });
 
-  test("an anonymous vote, as a plain graft peer's, does not count, and is reported", () => {
-    const asker = candidate();
+  test('an anonymous vote, as Go graft sends, is reported and does not count', () => {
+    const node = candidate();
     const grant = { ...voteGrant({ term: 5, round: 2 }), voter: undefined, incarnation: 0 };
-    expect(asker.hears(grant)).toEqual([
+    expect(node.hears(grant)).toEqual([
       report('PLAIN_GRAFT_PEER', 'an anonymous vote came in, as plain graft (Go) peers send: it does not count'),
     ]);
   });
 
-  test('a refusal after a grant takes nothing back', () => {
-    const asker = candidateOfFive();
-    asker.hears(voteGrant({ term: 5, voter: 'b', round: 2 }));
-    asker.hears(voteRefusal({ term: 5, voter: 'b', round: 2 }));
-    expect(asker.hears(voteGrant({ term: 5, voter: 'c', round: 2 }))).toEqual(victory);
+  test('a later rejection does not revoke a vote from the same voter', () => {
+    const node = candidateOfFive();
+    node.hears(voteGrant({ term: 5, voter: 'b', round: 2 }));
+    node.hears(voteRefusal({ term: 5, voter: 'b', round: 2 }));
+    expect(node.hears(voteGrant({ term: 5, voter: 'c', round: 2 }))).toEqual(victory);
   });
 });
 
-describe('a lost vote is known as soon as a majority has voted for others', () => {
-  test('then it asks about the next term, without waiting for the election timeout', () => {
-    const asker = candidate();
-    expect(asker.hears(voteRefusal({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
-    expect(asker.hears(voteRefusal({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
-    expect(asker.hears(voteRefusal({ term: 5, voter: 'c', round: 2 }))).toEqual([
+describe('a candidate has lost as soon as a majority rejects it', () => {
+  test('a candidate that has lost starts a pre-vote for the next term without waiting for the election timeout', () => {
+    const node = candidate();
+    expect(node.hears(voteRefusal({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
+    expect(node.hears(voteRefusal({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
+    expect(node.hears(voteRefusal({ term: 5, voter: 'c', round: 2 }))).toEqual([
       broadcast(preVoteRequest({ term: 6, candidate: 'a', round: 3 })),
       change('CANDIDATE', 'PRE_CANDIDATE', 5, 'lostElection'),
     ]);
   });
 
-  test('after a pause of up to two request intervals, drawn at random, so that two losers do not collide again', () => {
+  test('a candidate that has lost backs off randomly for up to two request intervals, to avoid another split vote', () => {
     let draw = 0;
-    const asker = candidate({ draw: () => draw });
-    asker.hears(voteRefusal({ term: 5, voter: 'b', round: 2 }));
+    const node = candidate({ draw: () => draw });
+    node.hears(voteRefusal({ term: 5, voter: 'b', round: 2 }));
     draw = 0.5;
-    expect(asker.hears(voteRefusal({ term: 5, voter: 'c', round: 2 }))).toEqual([
+    expect(node.hears(voteRefusal({ term: 5, voter: 'c', round: 2 }))).toEqual([
       change('CANDIDATE', 'PRE_CANDIDATE', 5, 'lostElection'),
     ]);
-    expect(asker.nextDeadlineMs).toBe(530);
+    expect(node.nextDeadlineMs).toBe(530);
   });
 
-  test('and twice as long after each vote lost in a row, up to electionTimeoutMin', () => {
+  test('the backoff doubles with each consecutive lost election, up to electionTimeoutMin', () => {
     let draw = 0;
-    const asker = candidate({ draw: () => draw });
-    const pauses: number[] = [];
+    const node = candidate({ draw: () => draw });
+    const backoffs: number[] = [];
     for (let term = 5; term < 12; term++) {
       const round = 2 * (term - 4);
       draw = 0.5;
-      for (const voter of ['b', 'c']) asker.hears(voteRefusal({ term, voter, round }));
-      pauses.push(asker.nextDeadlineMs - asker.instant.nowMs);
+      for (const voter of ['b', 'c']) node.hears(voteRefusal({ term, voter, round }));
+      backoffs.push(node.nextDeadlineMs - node.instant.nowMs);
       draw = 0;
-      asker.at(asker.nextDeadlineMs).wakes();
-      asker.hears(preVoteGrant({ term: term + 1, voter: 'b', round: round + 1 }));
+      node.at(node.nextDeadlineMs).wakes();
+      node.hears(preVoteGrant({ term: term + 1, voter: 'b', round: round + 1 }));
     }
-    expect(pauses).toEqual([30, 60, 120, 240, 250, 250, 250]);
+    expect(backoffs).toEqual([30, 60, 120, 240, 250, 250, 250]);
   });
 
-  test('a refusal that says that it will end is not final', () => {
-    const asker = candidate();
-    asker.hears(voteRefusal({ term: 5, voter: 'b', round: 2, retryAfterMs: 300 }));
-    expect(asker.hears(voteRefusal({ term: 5, voter: 'c', round: 2, retryAfterMs: 300 }))).toEqual([]);
-    expect(asker.elector.state).toBe('CANDIDATE');
+  test('a rejection with a retry hint does not count toward a lost election', () => {
+    const node = candidate();
+    node.hears(voteRefusal({ term: 5, voter: 'b', round: 2, retryAfterMs: 300 }));
+    expect(node.hears(voteRefusal({ term: 5, voter: 'c', round: 2, retryAfterMs: 300 }))).toEqual([]);
+    expect(node.elector.state).toBe('CANDIDATE');
   });
 });

@@ -1,6 +1,6 @@
 // Rule 1; diss. 3.3 (terms), 3.4 (elections), 3.8 (what is durable).
 import { describe, expect, test } from 'vitest';
-import type { Effect } from '../../../../src/election/core/effects.js';
+import type { Effect } from '../../../../src/election/core/effects.ts';
 import {
   broadcast,
   candidate,
@@ -22,10 +22,10 @@ import {
   voteRefusal,
   voteRequest,
   wordToOwnId,
-} from '../electors.js';
+} from '../electors.ts';
 
-describe('rule 1: at most one vote a term', () => {
-  test('the first that asks gets it', () => {
+describe('rule 1: at most one vote per term', () => {
+  test('a voter grants its vote to the first candidate that requests it', () => {
     const voter = started().at(500);
     expect(voter.hears(voteRequest({ term: 5, candidate: 'b', round: 7 }))).toEqual([
       persist(5, 'b'),
@@ -33,7 +33,7 @@ describe('rule 1: at most one vote a term', () => {
     ]);
   });
 
-  test('another candidate of the same term is refused', () => {
+  test('a voter rejects a second candidate in the same term', () => {
     const voter = started({ term: 5, votedFor: 'b' }).at(500);
     expect(voter.hears(voteRequest({ term: 5, candidate: 'c', round: 9 }))).toEqual([
       send('c', voteRefusal({ term: 5, voter: 'a', round: 9 })),
@@ -41,14 +41,14 @@ describe('rule 1: at most one vote a term', () => {
     expect(voter.elector.votedFor).toBe('b');
   });
 
-  test('the same candidate gets the same answer again, and nothing is written for it', () => {
+  test('a voter grants a repeated request from the same candidate without another write', () => {
     const voter = started({ term: 5, votedFor: 'b' }).at(500);
     expect(voter.hears(voteRequest({ term: 5, candidate: 'b', round: 7 }))).toEqual([
       send('b', voteGrant({ term: 5, voter: 'a', round: 7 })),
     ]);
   });
 
-  test('a term whose leader was heard has no vote left, not even for that leader: it has lost its log', () => {
+  test('a voter grants no vote in a term with a known leader, even to that leader after it has lost its vote file', () => {
     const voter = follower({ leader: 'b' }).at(2000);
     expect(voter.hears(voteRequest({ term: 5, candidate: 'b', round: 7, incarnation: 99 }))).toEqual([
       send('b', voteRefusal({ term: 5, voter: 'a', round: 7 })),
@@ -58,20 +58,20 @@ describe('rule 1: at most one vote a term', () => {
     ]);
   });
 
-  test('a candidate, whose vote is its own, refuses another candidate of its term', () => {
-    const asker = candidate();
-    expect(asker.hears(voteRequest({ term: 5, candidate: 'b', round: 9 }))).toEqual([
+  test('a candidate rejects a rival in its term, because it has voted for itself', () => {
+    const node = candidate();
+    expect(node.hears(voteRequest({ term: 5, candidate: 'b', round: 9 }))).toEqual([
       send('b', voteRefusal({ term: 5, voter: 'a', round: 9 })),
     ]);
   });
 
-  test('one that has won, and has no lease yet, refuses another candidate of its term', () => {
+  test('an election winner without a lease rejects a rival in its term', () => {
     expect(elected().hears(voteRequest({ term: 5, candidate: 'c', round: 9 }))).toEqual([
       send('c', voteRefusal({ term: 5, voter: 'a', round: 9 })),
     ]);
   });
 
-  test('a request of an old term is refused, with the term that the asker has missed', () => {
+  test('a voter rejects a request of an old term, and responds with its own term', () => {
     const voter = started({ term: 5 }).at(500);
     expect(voter.hears(voteRequest({ term: 4, candidate: 'b', round: 9 }))).toEqual([
       send('b', voteRefusal({ term: 5, voter: 'a', round: 9 })),
@@ -80,7 +80,7 @@ describe('rule 1: at most one vote a term', () => {
 });
 
 describe('rule 1: a vote is durable before anyone can see it', () => {
-  test('persist comes before the grant', () => {
+  test('a voter persists its vote before it sends the response', () => {
     const kinds = started()
       .at(500)
       .hears(voteRequest({ term: 5 }))
@@ -88,16 +88,16 @@ describe('rule 1: a vote is durable before anyone can see it', () => {
     expect(kinds).toEqual(['persist', 'send']);
   });
 
-  test("the candidate's own included: persist comes before its request", () => {
-    const asker = preCandidate();
-    expect(asker.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }))).toEqual([
+  test('a candidate persists its own vote before it sends its vote request', () => {
+    const node = preCandidate();
+    expect(node.hears(preVoteGrant({ term: 5, voter: 'b', round: 1 }))).toEqual([
       persist(5, 'a'),
       broadcast(voteRequest({ term: 5, candidate: 'a', round: 2 })),
       change('PRE_CANDIDATE', 'CANDIDATE', 5, 'won'),
     ]);
   });
 
-  test('where the own vote is all that it takes, the first heartbeat waits for it: a cluster of one', () => {
+  test('a sole voter sends its first heartbeat only after its own vote is durable', () => {
     const alone = started({ cluster: { name: 'test', voters: ['a'] } });
     const before = alone.wakesUntil(499.9);
     expect(before.filter(({ kind }) => kind === 'persist')).toEqual([]);
@@ -115,7 +115,7 @@ describe('rule 1: a vote is durable before anyone can see it', () => {
     ]);
   });
 
-  test('a newer term is durable before the answer that shows it', () => {
+  test('a voter persists a newer term before it sends a response with that term', () => {
     const voter = started().at(500);
     expect(voter.hears(heartbeat({ term: 6, leader: 'b', round: 3 }))).toEqual([
       persist(6),
@@ -125,11 +125,11 @@ describe('rule 1: a vote is durable before anyone can see it', () => {
   });
 });
 
-describe('rule 1: what is said while a write is under way waits for it, whichever input began it', () => {
+describe('rule 1: a message waits for pending writes, whichever input started them', () => {
   /** The numbers of the writes that the messages among these effects wait for. */
   const waits = (effects: readonly Effect[]) => effects.flatMap((effect) => ('after' in effect ? [effect.after] : []));
 
-  test('a vote that is asked for again, a refusal, an answer to a heartbeat; then nothing waits', () => {
+  test('responses to votes, pre-votes and heartbeats wait for a pending write, and not after it completes', () => {
     const voter = started();
     voter.isSlow = true;
     voter.at(500);
@@ -142,14 +142,14 @@ describe('rule 1: what is said while a write is under way waits for it, whicheve
     expect(waits(voter.hears(heartbeat({ term: 5, leader: 'b', round: 2 })))).toEqual([0]);
   });
 
-  test('where another write is asked for meanwhile, they wait for that one', () => {
+  test('a response waits for the newest write if several are pending', () => {
     const voter = started();
     voter.isSlow = true;
     voter.at(500).hears(heartbeat({ term: 5, leader: 'b' }));
     expect(waits(voter.hears(heartbeat({ term: 6, leader: 'c' })))).toEqual([2]);
   });
 
-  test('after a write that failed they wait for the next one, which the next input asks for', () => {
+  test('after a failed write, the next input starts another, and its response waits for that write', () => {
     const voter = started().at(500);
     voter.hears(heartbeat({ term: 5, leader: 'b' }));
     voter.persistFails();
@@ -158,7 +158,7 @@ describe('rule 1: what is said while a write is under way waits for it, whicheve
     expect(waits(effects)).toEqual([2]);
   });
 
-  test('a node whose disk hangs goes on hearing who leads, and does not go from term to term', () => {
+  test('a node with a stalled disk still tracks the leader, and does not raise its term', () => {
     for (const preVote of [true, false]) {
       const node = started({ preVote });
       node.isSlow = true;
@@ -172,23 +172,23 @@ describe('rule 1: what is said while a write is under way waits for it, whicheve
     }
   });
 
-  test('a vote that was won meanwhile is followed as soon as the write has ended', () => {
-    const asker = preCandidate({ isNew: true, term: 4 });
-    asker.isSlow = true;
-    asker.at(1000).wakes();
-    expect(asker.hears(preVoteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
-    expect(asker.writes()).toContainEqual(persist(5, 'a'));
+  test('a node that wins a pre-vote during a write campaigns as soon as the write completes', () => {
+    const node = preCandidate({ isNew: true, term: 4 });
+    node.isSlow = true;
+    node.at(1000).wakes();
+    expect(node.hears(preVoteGrant({ term: 5, voter: 'b', round: 2 }))).toEqual([]);
+    expect(node.writes()).toContainEqual(persist(5, 'a'));
   });
 });
 
-describe('rule 1: neither is ever forgotten', () => {
-  test('not on close', () => {
+describe('rule 1: term and vote are never forgotten', () => {
+  test('a node keeps its term and vote when it closes', () => {
     const voter = started({ term: 5, votedFor: 'b' }).at(500);
     expect(voter.closes()).toEqual([change('FOLLOWER', 'CLOSED', 5, 'closed')]);
     expect([voter.elector.term, voter.elector.votedFor]).toEqual([5, 'b']);
   });
 
-  test('not on stepping down', () => {
+  test('a leader keeps its vote when it steps down', () => {
     const former = leader();
     former.stepsDown();
     expect(former.hears(voteRequest({ term: 5, candidate: 'c', round: 9 }))).toEqual([
@@ -197,28 +197,28 @@ describe('rule 1: neither is ever forgotten', () => {
     expect(former.elector.votedFor).toBe('a');
   });
 
-  test('not on a heartbeat of the same term: a candidate that hears the winner keeps its own vote', () => {
-    const asker = candidate();
-    expect(asker.hears(heartbeat({ term: 5, leader: 'c', round: 1 }))).toEqual([
+  test("a candidate keeps its own vote when it receives the winner's heartbeat in the same term", () => {
+    const node = candidate();
+    expect(node.hears(heartbeat({ term: 5, leader: 'c', round: 1 }))).toEqual([
       send('c', heartbeatResponse({ term: 5, voter: 'a', round: 1 })),
       change('CANDIDATE', 'FOLLOWER', 5, 'heardLeader'),
       leaderKnown('c', 5),
     ]);
-    expect(asker.elector.votedFor).toBe('a');
-    // Nor when the promise to that leader is over.
-    expect(asker.at(1000).hears(voteRequest({ term: 5, candidate: 'b', round: 9 }))).toEqual([
+    expect(node.elector.votedFor).toBe('a');
+    // The vote still holds after the lease grant to that leader expires.
+    expect(node.at(1000).hears(voteRequest({ term: 5, candidate: 'b', round: 9 }))).toEqual([
       send('b', voteRefusal({ term: 5, voter: 'a', round: 9 })),
     ]);
   });
 
-  test('not by a restart: what the log held counts', () => {
+  test('a restarted voter honors the vote in its vote file', () => {
     const voter = started({ term: 5, votedFor: 'c' }).at(500);
     expect(voter.hears(voteRequest({ term: 5, candidate: 'b' }))).toEqual([
       send('b', voteRefusal({ term: 5, voter: 'a' })),
     ]);
   });
 
-  test('a vote that a Go log holds for something that is no id still counts as the vote of its term', () => {
+  test('a vote in a Go vote file still counts even if it names an invalid id', () => {
     const voter = started({ term: 5, votedFor: 'x.y z' }).at(500);
     expect(voter.hears(voteRequest({ term: 5, candidate: 'b' }))).toEqual([
       send('b', voteRefusal({ term: 5, voter: 'a' })),
@@ -227,13 +227,13 @@ describe('rule 1: neither is ever forgotten', () => {
 });
 
 describe('diss. 3.3: terms', () => {
-  test('a newer one is taken over without a vote in it', () => {
+  test('a voter adopts a newer term with no vote in it', () => {
     const voter = started({ votedFor: 'c' }).at(500);
     voter.hears(heartbeat({ term: 9, leader: 'b' }));
     expect([voter.elector.term, voter.elector.votedFor]).toEqual([9, undefined]);
   });
 
-  test('a leader that leads again, in a newer one, is told again', () => {
+  test('a follower emits a leader change when the same leader leads a newer term', () => {
     expect(follower().hears(heartbeat({ term: 6, leader: 'b' }))).toEqual([
       persist(6),
       send('b', heartbeatResponse({ term: 6, voter: 'a' })),
@@ -241,31 +241,31 @@ describe('diss. 3.3: terms', () => {
     ]);
   });
 
-  test('a candidate that hears of a newer one becomes a follower', () => {
-    const asker = candidate();
-    expect(asker.hears(voteRequest({ term: 6, candidate: 'c' }))).toEqual([
+  test('a candidate that receives a newer term becomes a follower', () => {
+    const node = candidate();
+    expect(node.hears(voteRequest({ term: 6, candidate: 'c' }))).toEqual([
       persist(6, 'c'),
       send('c', voteGrant({ term: 6, voter: 'a' })),
       change('CANDIDATE', 'FOLLOWER', 6, 'newerTerm'),
     ]);
   });
 
-  test('a leader that hears of a newer one stops leading, and that comes first', () => {
-    const chief = leader();
-    expect(chief.hears(heartbeatResponse({ term: 7, voter: 'c' }))).toEqual([
+  test('a leader that receives a newer term steps down before it persists the term', () => {
+    const leaderNode = leader();
+    expect(leaderNode.hears(heartbeatResponse({ term: 7, voter: 'c' }))).toEqual([
       change('LEADER', 'FOLLOWER', 5, 'newerTerm'),
       persist(7),
       leaderKnown(undefined, 7),
     ]);
-    expect(chief.isLeader).toBe(false);
+    expect(leaderNode.isLeader).toBe(false);
   });
 
-  test('a candidate enters the next one and votes for itself', () => {
-    const asker = candidate();
-    expect([asker.elector.term, asker.elector.votedFor, asker.elector.state]).toEqual([5, 'a', 'CANDIDATE']);
+  test('a candidate increments its term and votes for itself', () => {
+    const node = candidate();
+    expect([node.elector.term, node.elector.votedFor, node.elector.state]).toEqual([5, 'a', 'CANDIDATE']);
   });
 
-  test('a follower that votes forgets no leader: there was none in the new term', () => {
+  test('a follower that votes in a newer term has no known leader in that term', () => {
     const voter = follower().at(1000);
     expect(voter.hears(voteRequest({ term: 6, candidate: 'c' }))).toEqual([
       persist(6, 'c'),

@@ -21,73 +21,73 @@ import {
   voteGrant,
   voteRefusal,
   voteRequest,
-} from '../electors.js';
+} from '../electors.ts';
 
-const GIVEN_UP = [change('LEADER', 'FOLLOWER', 5, 'steppedDown')];
-const UNLED = [leaderKnown(undefined, 5)];
-const asks = (heir: string) => send(heir, timeoutNow({ term: 5, leader: 'a' }));
+const STEPPED_DOWN = [change('LEADER', 'FOLLOWER', 5, 'steppedDown')];
+const NO_LEADER = [leaderKnown(undefined, 5)];
+const timeoutNowTo = (successor: string) => send(successor, timeoutNow({ term: 5, leader: 'a' }));
 
-/** Leads term 5 at 500, answered by b and c alike. */
+/** Leads term 5 at 500, with heartbeat responses from both b and c. */
 function leaderOfTwo(): Subject {
   const subject = leader();
   subject.hears(heartbeatResponse({ term: 5, voter: 'c', round: 1 }));
   return subject;
 }
 
-describe('rule 9: the lease is dropped, and only then TimeoutNow goes to the heir', () => {
-  test('on stepping down: the loss is the first effect', () => {
-    const chief = leader();
-    expect(chief.stepsDown()).toEqual([...GIVEN_UP, asks('b'), ...UNLED]);
-    expect(chief.isLeader).toBe(false);
+describe('rule 9: a leader drops its lease before it sends TimeoutNow', () => {
+  test('a leader that steps down gives up leadership first, then sends TimeoutNow to the designated successor', () => {
+    const leaderNode = leader();
+    expect(leaderNode.stepsDown()).toEqual([...STEPPED_DOWN, timeoutNowTo('b'), ...NO_LEADER]);
+    expect(leaderNode.isLeader).toBe(false);
   });
 
-  test('on a transfer', () => {
-    expect(leader().transfers()).toEqual([...GIVEN_UP, asks('b'), ...UNLED]);
+  test('a transfer gives up leadership first, then sends TimeoutNow to the designated successor', () => {
+    expect(leader().transfers()).toEqual([...STEPPED_DOWN, timeoutNowTo('b'), ...NO_LEADER]);
   });
 
-  test('to a voter that was named', () => {
-    expect(leaderOfTwo().transfers('c')).toEqual([...GIVEN_UP, asks('c'), ...UNLED]);
+  test('a transfer to a named voter sends TimeoutNow to that voter', () => {
+    expect(leaderOfTwo().transfers('c')).toEqual([...STEPPED_DOWN, timeoutNowTo('c'), ...NO_LEADER]);
   });
 
-  test('not to one that does not answer: then it goes on leading', () => {
-    const chief = leader();
-    expect(chief.mayHandOver('c')).toBe(false);
-    expect(chief.transfers('c')).toEqual([]);
-    expect(chief.isLeader).toBe(true);
+  test('a leader keeps leading if the target of a transfer has not responded to heartbeats', () => {
+    const leaderNode = leader();
+    expect(leaderNode.mayHandOver('c')).toBe(false);
+    expect(leaderNode.transfers('c')).toEqual([]);
+    expect(leaderNode.isLeader).toBe(true);
   });
 
-  test('a transfer is nothing to who does not lead', () => {
+  test('a node that does not lead ignores a request to transfer leadership', () => {
     for (const node of [follower(), preCandidate(), candidate(), elected()]) expect(node.transfers()).toEqual([]);
   });
 
-  test('stepping down without an heir is plain resignation', () => {
+  test('a leader without a successor steps down without sending TimeoutNow', () => {
     const alone = leader({ cluster: { name: 'test', voters: ['a'] } });
     alone.wakesUntil(500);
-    expect(alone.stepsDown()).toEqual([...GIVEN_UP, ...UNLED]);
+    expect(alone.stepsDown()).toEqual([...STEPPED_DOWN, ...NO_LEADER]);
   });
 
-  test('one that has won and waits for its lease gives the term up too', () => {
+  test('an election winner without a lease steps down on request', () => {
     expect(elected().stepsDown()).toEqual([change('CANDIDATE', 'FOLLOWER', 5, 'steppedDown')]);
   });
 
-  test('stepping down is nothing to who does not lead', () => {
+  test('a follower, pre-candidate or candidate ignores a request to step down', () => {
     for (const node of [follower(), preCandidate(), candidate()]) expect(node.stepsDown()).toEqual([]);
   });
 });
 
-describe('rule 9: TimeoutNow may get lost', () => {
-  test('so it is repeated, to the heir first and then to the others in turn, for electionTimeoutMin', () => {
+describe('rule 9: TimeoutNow is repeated, because it may be lost', () => {
+  test('TimeoutNow is repeated for electionTimeoutMin, first to the successor and then to each voter in turn', () => {
     const former = leaderOfTwo();
     former.stepsDown();
     const repeated = former.wakesUntil(5000).filter(({ kind }) => kind === 'send');
-    // With the one at 500: four to b, then c and b in turn, every 15 ms, until 995.
+    // Including the one at 500: four to b, then alternately to c and b, every 15 ms, until 995.
     expect(repeated).toEqual([
-      ...Array.from({ length: 3 }, () => asks('b')),
-      ...Array.from({ length: 30 }, (_, index) => asks(index % 2 === 0 ? 'c' : 'b')),
+      ...Array.from({ length: 3 }, () => timeoutNowTo('b')),
+      ...Array.from({ length: 30 }, (_, index) => timeoutNowTo(index % 2 === 0 ? 'c' : 'b')),
     ]);
   });
 
-  test('until a newer term is seen', () => {
+  test('a former leader stops repeating TimeoutNow when it sees a newer term', () => {
     const former = leader();
     former.stepsDown();
     former.at(505).hears(voteRequest({ term: 6, candidate: 'b', transferTerm: 5 }));
@@ -95,8 +95,8 @@ describe('rule 9: TimeoutNow may get lost', () => {
   });
 });
 
-describe('rule 9: the heir', () => {
-  test('campaigns at once, without pre-vote, whatever it promised that leader; its request says so', () => {
+describe('rule 9: the successor', () => {
+  test('on TimeoutNow, the successor campaigns without a pre-vote, despite its lease grant, and sets transferTerm', () => {
     expect(follower({ heir: 'a' }).hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([
       persist(6, 'a'),
       broadcast(voteRequest({ term: 6, candidate: 'a', round: 1, transferTerm: 5, standBy: true })),
@@ -105,58 +105,58 @@ describe('rule 9: the heir', () => {
     ]);
   });
 
-  test('repeats that request like any other, the flag included', () => {
-    const heir = follower({ heir: 'a' });
-    heir.hears(timeoutNow({ term: 5, leader: 'b' }));
-    expect(heir.wakesUntil(515)).toEqual([
+  test('the successor repeats its vote request with the same transferTerm', () => {
+    const successor = follower({ heir: 'a' });
+    successor.hears(timeoutNow({ term: 5, leader: 'b' }));
+    expect(successor.wakesUntil(515)).toEqual([
       broadcast(voteRequest({ term: 6, candidate: 'a', round: 1, transferTerm: 5, standBy: true })),
     ]);
   });
 
-  test('the flag dies with that one campaign', () => {
-    const heir = follower({ heir: 'a' });
-    heir.hears(timeoutNow({ term: 5, leader: 'b' }));
-    heir.wakesUntil(952);
-    expect(heir.wakesUntil(953)).toEqual([
+  test('the successor sets transferTerm only in the campaign that TimeoutNow started', () => {
+    const successor = follower({ heir: 'a' });
+    successor.hears(timeoutNow({ term: 5, leader: 'b' }));
+    successor.wakesUntil(952);
+    expect(successor.wakesUntil(953)).toEqual([
       broadcast(preVoteRequest({ term: 7, candidate: 'a', round: 2 })),
       change('CANDIDATE', 'PRE_CANDIDATE', 6, 'electionTimeout'),
     ]);
-    // It stood by the outgoing leader itself until then.
-    heir.wakesUntil(999);
-    expect(heir.at(1000).hears(preVoteGrant({ term: 7, voter: 'c', round: 2 }))).toEqual([
+    // The successor's own lease grant to the outgoing leader lasts until 1000.
+    successor.wakesUntil(999);
+    expect(successor.at(1000).hears(preVoteGrant({ term: 7, voter: 'c', round: 2 }))).toEqual([
       persist(7, 'a'),
       broadcast(voteRequest({ term: 7, candidate: 'a', round: 3, transferTerm: 0, standBy: true })),
       change('PRE_CANDIDATE', 'CANDIDATE', 7, 'won'),
     ]);
   });
 
-  test('follows TimeoutNow once: a repetition does not start another campaign', () => {
-    const heir = follower({ heir: 'a' });
-    heir.hears(timeoutNow({ term: 5, leader: 'b' }));
-    expect(heir.hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
-    expect(heir.elector.term).toBe(6);
+  test('a repeated TimeoutNow does not start another campaign', () => {
+    const successor = follower({ heir: 'a' });
+    successor.hears(timeoutNow({ term: 5, leader: 'b' }));
+    expect(successor.hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
+    expect(successor.elector.term).toBe(6);
   });
 
   test.each([
     ['an older term', timeoutNow({ term: 4, leader: 'b' })],
     ['a newer term', timeoutNow({ term: 6, leader: 'b' })],
-    ['who does not lead the term', timeoutNow({ term: 5, leader: 'c' })],
+    ['a node that does not lead the term', timeoutNow({ term: 5, leader: 'c' })],
     ['itself', timeoutNow({ term: 5, leader: 'a' })],
-  ])('does not follow TimeoutNow of %s', (_name, message) => {
+  ])('the successor ignores TimeoutNow from %s', (_name, message) => {
     expect(follower({ heir: 'a' }).hears(message)).toEqual([]);
   });
 
-  test('does not follow TimeoutNow before it has heard the leader of the term since it started', () => {
+  test('a restarted node ignores TimeoutNow until it has received a heartbeat of that term', () => {
     const node = started({ term: 5 }).at(500);
     expect(node.hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
   });
 
-  test('need not be the one that the heartbeats named', () => {
+  test('a voter campaigns on TimeoutNow even if it is not the designated successor', () => {
     const node = follower({ heir: 'c' });
     expect(node.hears(timeoutNow({ term: 5, leader: 'b' })).map(({ kind }) => kind)).toContain('persist');
   });
 
-  test('does follow within the wait after a restart, if its log was kept', () => {
+  test('a node with an existing vote file campaigns on TimeoutNow during its startup wait', () => {
     const node = started({ term: 5 });
     node.at(10).hears(heartbeat({ term: 5, leader: 'b' }));
     expect(
@@ -167,7 +167,7 @@ describe('rule 9: the heir', () => {
     ).toContain('persist');
   });
 
-  test('does not within the longer wait of a new log', () => {
+  test('a node with a new vote file ignores TimeoutNow until its longer startup wait ends', () => {
     const node = started({ isNew: true, term: 0 });
     node.at(10).hears(heartbeat({ term: 5, leader: 'b' }));
     expect(node.at(999).hears(timeoutNow({ term: 5, leader: 'b' }))).toEqual([]);
@@ -180,8 +180,8 @@ describe('rule 9: the heir', () => {
   });
 });
 
-describe("rule 9: a request in the outgoing leader's name", () => {
-  test('passes stickiness', () => {
+describe('rule 9: the vote request of a transfer', () => {
+  test('a voter waives its lease grant for the vote request of a transfer', () => {
     expect(follower().hears(voteRequest({ term: 6, candidate: 'c', transferTerm: 5 }))).toEqual([
       persist(6, 'c'),
       send('c', voteGrant({ term: 6, voter: 'a' })),
@@ -189,7 +189,7 @@ describe("rule 9: a request in the outgoing leader's name", () => {
     ]);
   });
 
-  test('is granted again when it is asked again: the answer may have been lost', () => {
+  test("a voter grants a transfer's vote request again, in case the response was lost, but rejects a rival", () => {
     const voter = follower();
     const request = voteRequest({ term: 6, candidate: 'c', transferTerm: 5 });
     voter.hears(request);
@@ -199,7 +199,7 @@ describe("rule 9: a request in the outgoing leader's name", () => {
     ]);
   });
 
-  test('passes the wait of a restarted voter whose log was kept', () => {
+  test('a transfer waives the startup wait of a voter with an existing vote file', () => {
     expect(
       started()
         .at(1)
@@ -207,46 +207,46 @@ describe("rule 9: a request in the outgoing leader's name", () => {
     ).toEqual([persist(5, 'c'), send('c', voteGrant({ term: 5, voter: 'a' }))]);
   });
 
-  test('never the longer wait of a new log', () => {
+  test('a transfer does not waive the longer startup wait of a new vote file', () => {
     const voter = started({ isNew: true, term: 0 });
     expect(voter.at(999).hears(voteRequest({ term: 5, candidate: 'c', transferTerm: 4 }))).toEqual([
       send('c', voteRefusal({ term: 0, voter: 'a', retryAfterMs: 1 })),
     ]);
   });
 
-  test('passes no promise that was made in the term that it asks for: that was to another leader', () => {
+  test('a transfer does not waive a lease grant from the requested term, which went to another leader', () => {
     expect(follower().hears(voteRequest({ term: 5, candidate: 'c', transferTerm: 4 }))).toEqual([
       send('c', voteRefusal({ term: 5, voter: 'a', retryAfterMs: 500 })),
     ]);
   });
 
-  test('passes stickiness also when the heir skips terms', () => {
+  test('a transfer waives a lease grant even if the successor skips terms', () => {
     expect(follower().hears(voteRequest({ term: 90, candidate: 'c', transferTerm: 5 }))).toContainEqual(
       send('c', voteGrant({ term: 90, voter: 'a' })),
     );
   });
 
-  test('passes no promise to a later leader, however many terms the heir skips', () => {
+  test('a transfer does not waive a lease grant to a later leader, however many terms the successor skips', () => {
     expect(follower().hears(voteRequest({ term: 90, candidate: 'c', transferTerm: 4 }))).toEqual([
       send('c', voteRefusal({ term: 5, voter: 'a', retryAfterMs: 500 })),
     ]);
   });
 
-  test('does not pass the wait of a voter that restarts in a later term: it may have stood by a later leader', () => {
+  test('a transfer does not waive the startup wait of a voter in a later term, which may have granted a lease in it', () => {
     const voter = started({ term: 5 }).at(1);
     expect(voter.hears(voteRequest({ term: 90, candidate: 'c', transferTerm: 4 }))).toEqual([
       send('c', voteRefusal({ term: 5, voter: 'a', retryAfterMs: 499 })),
     ]);
   });
 
-  test('does not pass a vote that was given', () => {
+  test('a transfer does not override a vote for another candidate in the same term', () => {
     const voter = started({ term: 6, votedFor: 'b' }).at(500);
     expect(voter.hears(voteRequest({ term: 6, candidate: 'c', transferTerm: 5 }))).toEqual([
       send('c', voteRefusal({ term: 6, voter: 'a' })),
     ]);
   });
 
-  test('gets the vote of the outgoing leader itself', () => {
+  test('the outgoing leader votes for its successor', () => {
     const former = leader();
     former.stepsDown();
     expect(former.at(502).hears(voteRequest({ term: 6, candidate: 'b', transferTerm: 5 }))).toEqual([
@@ -256,8 +256,8 @@ describe("rule 9: a request in the outgoing leader's name", () => {
   });
 });
 
-describe('rule 9: having sent TimeoutNow, a node', () => {
-  test('never leads again in that term: answers that come in late give no lease', () => {
+describe('rule 9: a former leader that has sent TimeoutNow', () => {
+  test('a former leader never leads its term again: late heartbeat responses grant no lease', () => {
     const former = leader();
     former.stepsDown();
     expect(former.hears(heartbeatResponse({ term: 5, voter: 'b', round: 1 }))).toEqual([]);
@@ -265,21 +265,21 @@ describe('rule 9: having sent TimeoutNow, a node', () => {
     expect([former.isLeader, former.elector.state]).toEqual([false, 'FOLLOWER']);
   });
 
-  test('does not campaign before the others have had their turn: later than any follower times out', () => {
+  test('a former leader does not campaign until every follower has had time to time out', () => {
     const former = leader();
     former.stepsDown();
-    const asked = former.wakesUntil(500 + 1000 + 100 + 499).filter(({ kind }) => kind === 'broadcast');
-    expect(asked).toEqual([]);
+    const broadcasts = former.wakesUntil(500 + 1000 + 100 + 499).filter(({ kind }) => kind === 'broadcast');
+    expect(broadcasts).toEqual([]);
   });
 
-  test('then it may, in the next term', () => {
+  test('a former leader starts a pre-vote if no other node has taken over in time', () => {
     const former = leader();
     former.stepsDown();
     former.wakesUntil(2100);
     expect(former.elector.state).toBe('PRE_CANDIDATE');
   });
 
-  test('follows whoever leads next', () => {
+  test('a former leader follows the leader of the next term', () => {
     const former = leader();
     former.stepsDown();
     expect(former.at(510).hears(heartbeat({ term: 6, leader: 'b' }))).toEqual([

@@ -1,12 +1,12 @@
-// Stories of links that are cut (rules 6, 7, 8, 11; Omni-Paxos's and Cloudflare's scenarios), told as in
-// elections.test.ts.
+// Network partitions (rules 6, 7, 8, 11; the scenarios of Omni-Paxos and Cloudflare). elections.test.ts explains the
+// transcripts.
 import { describe, expect, test } from 'vitest';
-import { Cluster, type NodeOptions } from '../cluster.js';
+import { Cluster, type NodeOptions } from '../cluster.ts';
 
 const THREE = { a: {}, b: {}, c: {} };
 const FIVE = { a: {}, b: { draw: 0.6 }, c: { draw: 0.64 }, d: { draw: 0.66 }, e: { draw: 0.68 } };
 
-/** a leads term 2 at 1000, and b is its heir. */
+/** A cluster at 1000, in which a leads term 2 and b is its designated successor. */
 function ledByA(nodes: Readonly<Record<string, NodeOptions>> = THREE): Cluster {
   const cluster = new Cluster({ nodes }).startAll().runTo(1000);
   expect([cluster.leaders, cluster.elector('a').heir]).toEqual([['a'], 'b']);
@@ -15,7 +15,7 @@ function ledByA(nodes: Readonly<Record<string, NodeOptions>> = THREE): Cluster {
 }
 
 describe('a leader that is cut off', () => {
-  test('in both directions: it stops by its lease before the heir may ask, and follows when it is back', () => {
+  test("an isolated leader's lease expires before its successor campaigns, and it follows after healing", () => {
     const cluster = ledByA().isolate('a').runTo(2500).heal().runTo(3000);
     expect([cluster.overlaps, cluster.leaders]).toEqual([[], ['b']]);
     expect(cluster.transcript.take()).toMatchInlineSnapshot(`
@@ -44,7 +44,7 @@ describe('a leader that is cut off', () => {
     `);
   });
 
-  test('that is heard but hears nothing: it stops, though everyone stands by it', () => {
+  test('a leader that can send but not receive steps down, although every voter still grants it a lease', () => {
     const cluster = ledByA().cutOneWay('b', 'a').cutOneWay('c', 'a').runTo(2500);
     expect([cluster.overlaps, cluster.leaders]).toEqual([[], ['b']]);
     expect(cluster.transcript.take()).toMatchInlineSnapshot(`
@@ -70,7 +70,7 @@ describe('a leader that is cut off', () => {
     `);
   });
 
-  test('that hears but is not heard: it hears the next one asking, and stops by its lease all the same', () => {
+  test('a leader that can receive but not send steps down when its lease expires, and its successor leads', () => {
     const cluster = ledByA().cutOneWay('a', 'b').cutOneWay('a', 'c').runTo(2500);
     expect([cluster.overlaps, cluster.leaders]).toEqual([[], ['b']]);
     expect(cluster.transcript.take()).toMatchInlineSnapshot(`
@@ -93,7 +93,7 @@ describe('a leader that is cut off', () => {
     `);
   });
 
-  test('from one follower only, each direction alone: it leads on', () => {
+  test('a leader keeps leading if its link to one follower is cut in either direction', () => {
     for (const [from, to] of [
       ['a', 'c'],
       ['c', 'a'],
@@ -105,7 +105,7 @@ describe('a leader that is cut off', () => {
 });
 
 describe('a follower that is cut off', () => {
-  test('asks in vain, raises no term, and dethrones nobody when it is back', () => {
+  test("an isolated follower's pre-votes raise no term, and it deposes nobody when it reconnects", () => {
     const cluster = ledByA().isolate('c').runTo(20_000).heal().runTo(21_000);
     expect([cluster.leaders, cluster.elector('c').term]).toEqual([['a'], 2]);
     expect(cluster.transcript.take()).toMatchInlineSnapshot(`
@@ -124,7 +124,7 @@ describe('a follower that is cut off', () => {
 });
 
 describe('partial connectivity', () => {
-  test('periphery: two of five cannot hear each other, the leader reaches all: nothing changes', () => {
+  test('periphery: a cut between two of five voters changes nothing while the leader reaches all', () => {
     const cluster = ledByA(FIVE).cut('d', 'e').runTo(10_000);
     expect([cluster.leaders, cluster.elector('a').term, cluster.transcript.take()]).toEqual([
       ['a'],
@@ -133,7 +133,7 @@ describe('partial connectivity', () => {
     ]);
   });
 
-  test('chain: the leader and one follower cannot hear each other, the third hears both: nothing changes', () => {
+  test('chain: a cut between the leader and one follower changes nothing while the third voter reaches both', () => {
     const cluster = ledByA().cut('a', 'c').runTo(10_000);
     expect([cluster.overlaps, cluster.leaders, cluster.elector('a').term]).toEqual([[], ['a'], 2]);
     expect(cluster.transcript.take()).toMatchInlineSnapshot(`
@@ -146,7 +146,7 @@ describe('partial connectivity', () => {
     `);
   });
 
-  test('quorum loss: everyone can reach only c, the leader has lost its quorum: c takes over', () => {
+  test('quorum loss: if every voter can reach only c, the leader steps down and c takes over', () => {
     const cluster = ledByA(FIVE);
     for (const [one, other] of ['ab', 'ad', 'ae', 'bd', 'be', 'de']) cluster.cut(one ?? '', other ?? '');
     cluster.transcript.take();
@@ -182,7 +182,7 @@ describe('partial connectivity', () => {
     `);
   });
 
-  test('even halves: two against two and no majority anywhere: nobody leads until they are one again', () => {
+  test('even halves: a cluster split two against two has no leader until the partition heals', () => {
     const cluster = new Cluster({ nodes: { a: {}, b: {}, c: {}, d: {} } }).startAll().runTo(1000);
     for (const [one, other] of ['ac', 'ad', 'bc', 'bd']) cluster.cut(one ?? '', other ?? '');
     expect(cluster.runTo(10_000).leaders).toEqual([]);
@@ -192,7 +192,7 @@ describe('partial connectivity', () => {
     expect(cluster.overlaps).toEqual([]);
   });
 
-  test('down to one and back: the last of three stops leading, and the cluster leads again with two', () => {
+  test('the last of three voters stops leading, and a leader is elected again when a second one restarts', () => {
     const cluster = ledByA().kill('b').runTo(2000);
     expect(cluster.leaders).toEqual(['a']);
     expect(cluster.kill('c').runTo(3000).leaders).toEqual([]);

@@ -1,14 +1,14 @@
-// Stories of several nodes, told by their messages. Every message takes a millisecond. The node that draws the smallest
-// numbers asks most often and waits the shortest: a, then b, then c. "[cut: x]" names the nodes that no link leads to.
-// ../transcript.ts says which messages are written down.
+// Elections among several nodes, as transcripts of their messages. Every message takes 1 ms. The node with the smallest
+// random numbers has the shortest waits and retries most often: a, then b, then c. "[cut: x]" names the receivers whose
+// link is cut. ../transcript.ts says which messages are recorded.
 import { describe, expect, test } from 'vitest';
-import { Cluster } from '../cluster.js';
+import { Cluster } from '../cluster.ts';
 
 const THREE = { a: {}, b: {}, c: {} };
 const FIVE = { a: {}, b: { draw: 0.6 }, c: { draw: 0.64 }, d: { draw: 0.66 }, e: { draw: 0.68 } };
 
 describe('cold start', () => {
-  test('three nodes with old logs: all ask early, none votes before its wait is over, two campaign and one wins', () => {
+  test('three nodes with existing vote files grant no pre-vote during the startup wait, then elect one leader', () => {
     const cluster = new Cluster({ nodes: THREE }).startAll().runTo(1000);
     expect(cluster.leaders).toEqual(['a']);
     expect(cluster.transcript.take()).toMatchInlineSnapshot(`
@@ -55,7 +55,7 @@ describe('cold start', () => {
     `);
   });
 
-  test('a write of 30 ms holds up the messages that rely on it, and nothing else', () => {
+  test('a write of 30 ms delays only the messages that depend on it', () => {
     const cluster = new Cluster({ nodes: THREE, all: { writeMs: 30 } }).startAll().runTo(505);
     cluster.transcript.take();
     cluster.runTo(1000);
@@ -85,7 +85,7 @@ describe('cold start', () => {
     `);
   });
 
-  test('a node with a new log sends one pre-vote early in its startup wait, and the next just before the end', () => {
+  test('a node with a new vote file sends one early pre-vote, and no other until its startup wait nearly ends', () => {
     const cluster = new Cluster({
       nodes: { a: {}, b: { draw: 0.5 }, c: { draw: 0.55 } },
       all: { isNew: true, term: 0 },
@@ -109,7 +109,7 @@ describe('cold start', () => {
     `);
   });
 
-  test('five nodes with new logs wait electionTimeoutMax, and still elect at the first attempt', () => {
+  test('five nodes with new vote files wait electionTimeoutMaxMs, and elect a leader at the first attempt', () => {
     const nodes = { a: {}, b: { draw: 0.5 }, c: { draw: 0.55 }, d: { draw: 0.57 }, e: { draw: 0.52 } };
     const cluster = new Cluster({ nodes, all: { isNew: true, term: 0 } }).startAll().runTo(990);
     cluster.transcript.take();
@@ -139,7 +139,7 @@ describe('cold start', () => {
     `);
   });
 
-  test('staggered: the second of three to start makes the quorum, the third finds a leader', () => {
+  test('in a staggered start, the second of three nodes completes the quorum, and the third finds a leader', () => {
     const cluster = new Cluster({ nodes: THREE }).start('a').runTo(2000);
     expect(cluster.leaders).toEqual([]);
     cluster.start('b').runTo(3000);
@@ -154,13 +154,13 @@ describe('cold start', () => {
 });
 
 describe('split vote', () => {
-  test('four nodes, two candidates of one term with two votes each: both lose, ask again, and one wins the next', () => {
+  test('two candidates that split four votes both lose, and one of them wins the next term', () => {
     let drawnByB = 0;
     const witness = { priority: 0 };
     const cluster = new Cluster({ nodes: { a: {}, b: { draw: () => drawnByB }, c: witness, d: witness } });
     cluster.delay('a', 'd', 3).delay('b', 'c', 3).startAll().runTo(505);
     cluster.transcript.take();
-    // Both lose at 511. a draws no pause at all before it asks again, b a long one.
+    // Both lose at 511. a then retries without a backoff, and b draws a long one.
     cluster.runTo(510);
     drawnByB = 0.9;
     cluster.runTo(700);
@@ -204,7 +204,7 @@ describe('split vote', () => {
 });
 
 describe('failover', () => {
-  test('the leader dies: the heir asks at exactly electionTimeoutMin after it last heard it, and leads 6 ms later', () => {
+  test('the designated successor campaigns electionTimeoutMinMs after the last heartbeat, and leads 4 ms later', () => {
     const cluster = new Cluster({ nodes: THREE }).startAll().runTo(1000);
     cluster.transcript.take();
     cluster.kill('a').runTo(2000);
@@ -222,7 +222,7 @@ describe('failover', () => {
     `);
   });
 
-  test('the heir is dead too: the others ask at random, a heartbeat interval later at the earliest', () => {
+  test('if the designated successor dies too, another voter campaigns after a longer, random timeout', () => {
     const cluster = new Cluster({ nodes: FIVE }).startAll().runTo(1000);
     expect([cluster.leaders, cluster.elector('a').heir]).toEqual([['a'], 'b']);
     cluster.transcript.take();
@@ -245,7 +245,7 @@ describe('failover', () => {
     `);
   });
 
-  test('rolling restart of three: always handed over first, leaderless for milliseconds each time', () => {
+  test('a rolling restart of three nodes that step down first leaves no leader for only milliseconds each time', () => {
     const cluster = new Cluster({ nodes: THREE }).startAll().runTo(1000);
     cluster.transcript.take();
     for (const [index, id] of ['a', 'b', 'c'].entries()) {
@@ -304,7 +304,7 @@ describe('failover', () => {
 });
 
 describe('stuck pre-vote (etcd 8243, 8501; openraft 1796)', () => {
-  test('the only node that may lead is behind the term of its voters: it takes it over and asks again', () => {
+  test("the only node that may lead adopts its voters' higher term from their rejections, retries and wins", () => {
     const witness = { term: 9, priority: 0 };
     const cluster = new Cluster({ nodes: { a: { term: 5 }, b: witness, c: witness } }).startAll().runTo(499);
     expect(cluster.elector('a').term).toBe(9);

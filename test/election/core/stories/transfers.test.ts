@@ -1,8 +1,8 @@
-// Stories of leadership handed over (rule 9), told as in elections.test.ts.
+// Leadership transfers (rule 9). elections.test.ts explains the transcripts.
 import { describe, expect, test } from 'vitest';
-import { Cluster } from '../cluster.js';
+import { Cluster } from '../cluster.ts';
 
-/** a leads term 2 at 1000, and b is its heir. */
+/** A cluster at 1000, in which a leads term 2 and b is its designated successor. */
 function ledByA(): Cluster {
   const cluster = new Cluster({ nodes: { a: {}, b: {}, c: {} } }).startAll().runTo(1000);
   expect([cluster.leaders, cluster.elector('a').heir]).toEqual([['a'], 'b']);
@@ -11,7 +11,7 @@ function ledByA(): Cluster {
 }
 
 describe('leadership transfer', () => {
-  test('the lease is dropped, the heir campaigns at once and leads 5 ms later', () => {
+  test('the leader drops its lease, and its successor campaigns at once and leads 3 ms after the step-down', () => {
     const cluster = ledByA().command('a', { kind: 'stepDown' }).runTo(1500);
     expect(cluster.overlaps).toEqual([]);
     expect(cluster.transcript.take()).toMatchInlineSnapshot(`
@@ -29,7 +29,7 @@ describe('leadership transfer', () => {
     `);
   });
 
-  test('TimeoutNow is lost: it is repeated', () => {
+  test('a lost TimeoutNow is repeated', () => {
     const cluster = ledByA().cutOneWay('a', 'b').command('a', { kind: 'stepDown' }).runTo(1020);
     cluster.heal().runTo(1500);
     expect(cluster.leaders).toEqual(['b']);
@@ -51,7 +51,7 @@ describe('leadership transfer', () => {
     `);
   });
 
-  test('the heir has died: the next one is asked after four attempts', () => {
+  test('if the designated successor is dead, TimeoutNow goes to the next voter after 60 ms', () => {
     const cluster = ledByA().kill('b').command('a', { kind: 'stepDown' }).runTo(1500);
     expect(cluster.leaders).toEqual(['c']);
     expect(cluster.transcript.take()).toMatchInlineSnapshot(`
@@ -69,7 +69,7 @@ describe('leadership transfer', () => {
     `);
   });
 
-  test('nobody hears of it: an election follows as though the leader had died, and it stands back until then', () => {
+  test('if no TimeoutNow arrives, an ordinary failover follows, and the old leader does not campaign', () => {
     const cluster = ledByA().isolate('a').command('a', { kind: 'stepDown' }).runTo(1600).heal().runTo(2000);
     expect(cluster.overlaps).toEqual([]);
     expect(cluster.transcript.take()).toMatchInlineSnapshot(`

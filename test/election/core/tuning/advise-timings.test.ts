@@ -1,21 +1,21 @@
-/** Which timings suit what was measured: rule 8's lease, and the order of magnitude of diss. 3.9. */
+/** Which timings suit the measurements, given the lease of rule 8 and the order of magnitude of diss. 3.9. */
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { leaseDurationMs } from '../../../../src/base/lease.js';
-import { DEFAULT_TIMINGS, parseTimings, type Timings } from '../../../../src/base/timings.js';
+import { leaseDurationMs } from '../../../../src/base/lease.ts';
+import { DEFAULT_TIMINGS, parseTimings, type Timings } from '../../../../src/base/timings.ts';
 import {
   adviseTimings,
   ENOUGH_ROUND_TRIPS,
   judgeTimings,
   timingsSetting,
-} from '../../../../src/election/core/tuning/advise-timings.js';
+} from '../../../../src/election/core/tuning/advise-timings.ts';
 import {
   type Measured,
   NO_SPREAD,
   NOTHING_MEASURED,
   type Spread,
   worstOf,
-} from '../../../../src/election/core/tuning/measured.js';
+} from '../../../../src/election/core/tuning/measured.ts';
 
 const DEFAULTS = parseTimings({});
 
@@ -36,28 +36,28 @@ function measured({ roundTripMs, stallMs = 0, writeMs = 0 }: Costs): Measured {
 const verdictOf = (costs: Costs, timings: Partial<Timings> = {}) =>
   adviseTimings(measured(costs), parseTimings(timings)).verdict;
 
-describe('the verdict on', () => {
+describe('the verdict on timings', () => {
   test.each<[what: string, costs: Costs, timings: Partial<Timings>, verdict: string]>([
-    ['the defaults on a LAN', { roundTripMs: 0.5, stallMs: 20, writeMs: 5 }, {}, 'fits'],
-    ['the defaults on loopback that does nothing', { roundTripMs: 0.05 }, {}, 'fits'],
-    ['the defaults within a continent', { roundTripMs: 60, stallMs: 20, writeMs: 10 }, {}, 'fits'],
-    ['the defaults across an ocean', { roundTripMs: 180, stallMs: 20 }, {}, 'tooTight'],
-    ['the defaults where 260 ms of stall recur', { roundTripMs: 1, stallMs: 260 }, {}, 'tooTight'],
-    ['the defaults where a write takes 300 ms', { roundTripMs: 1, writeMs: 300 }, {}, 'tooTight'],
+    ['the defaults fit a LAN', { roundTripMs: 0.5, stallMs: 20, writeMs: 5 }, {}, 'fits'],
+    ['the defaults fit an idle loopback interface', { roundTripMs: 0.05 }, {}, 'fits'],
+    ['the defaults fit round trips within a continent', { roundTripMs: 60, stallMs: 20, writeMs: 10 }, {}, 'fits'],
+    ['the defaults are too tight across an ocean', { roundTripMs: 180, stallMs: 20 }, {}, 'tooTight'],
+    ['the defaults are too tight with recurring stalls of 260 ms', { roundTripMs: 1, stallMs: 260 }, {}, 'tooTight'],
+    ['the defaults are too tight with writes of 300 ms', { roundTripMs: 1, writeMs: 300 }, {}, 'tooTight'],
     [
-      'ten times the default on a LAN',
+      'ten times the default timeouts still fit a LAN',
       { roundTripMs: 0.5 },
       { electionTimeoutMinMs: 5000, electionTimeoutMaxMs: 10_000 },
       'fits',
     ],
     [
-      'fifteen seconds on a LAN',
+      'a timeout of 15 s is needlessly slack on a LAN',
       { roundTripMs: 0.5 },
       { electionTimeoutMinMs: 15_000, electionTimeoutMaxMs: 30_000 },
       'needlesslySlack',
     ],
     [
-      'fifteen seconds to the moon',
+      'a timeout of 15 s fits a round trip to the moon',
       { roundTripMs: 2600 },
       { electionTimeoutMinMs: 15_000, electionTimeoutMaxMs: 30_000 },
       'fits',
@@ -66,47 +66,47 @@ describe('the verdict on', () => {
     expect(verdictOf(costs, timings)).toBe(verdict);
   });
 
-  test('the defaults is never slack, whatever was measured', async () => {
+  test('the defaults are never needlessly slack, whatever was measured', async () => {
     await fc.assert(fc.property(anyCosts(), (costs) => void expect(verdictOf(costs)).not.toBe('needlesslySlack')));
   });
 
-  test('a lease: one lost heartbeat, a round trip and a stall within it fit to the millisecond, and no further', () => {
+  test('timings fit only while one lost heartbeat, a round trip and a stall stay within the lease', () => {
     const leaseMs = leaseDurationMs(500, 0.05);
     const stallMs = leaseMs - 2 * 100 - 20;
     expect(verdictOf({ roundTripMs: 20, stallMs: stallMs - 0.01 })).toBe('fits');
     expect(verdictOf({ roundTripMs: 20, stallMs: stallMs + 0.01 })).toBe('tooTight');
   });
 
-  test('an election: three round trips and two writes within electionTimeoutMinMs fit, and no further', () => {
+  test('timings fit only while three round trips and two writes stay within electionTimeoutMinMs', () => {
     expect(verdictOf({ roundTripMs: 20, writeMs: 220 })).toBe('fits');
     expect(verdictOf({ roundTripMs: 20, writeMs: 220.01 })).toBe('tooTight');
   });
 
-  test('writes goes by the ones that recur: one bad moment of a disk is not held against the timings for ever', () => {
-    const accident = { ...measured({ roundTripMs: 1 }), persist: { ...steady(4, 30), longestMs: 900 } };
-    expect(adviseTimings(accident, DEFAULTS).verdict).toBe('fits');
-    // Mutant: while there were no others, it is all that is known.
-    const first = { ...accident, persist: { ...steady(4, 2), recurringMs: 900, longestMs: 900 } };
+  test('the verdict uses the recurring write time, so a single slow write does not make timings too tight', () => {
+    const outlier = { ...measured({ roundTripMs: 1 }), persist: { ...steady(4, 30), longestMs: 900 } };
+    expect(adviseTimings(outlier, DEFAULTS).verdict).toBe('fits');
+    // Counterexample: with too few other writes, the slow one counts as recurring.
+    const first = { ...outlier, persist: { ...steady(4, 2), recurringMs: 900, longestMs: 900 } };
     expect(adviseTimings(first, DEFAULTS).verdict).toBe('tooTight');
   });
 
-  test('few samples is that they are few, with how many there have to be, and nothing is recommended', () => {
+  test('with too few samples, the verdict is notEnoughSamples, states their number and recommends nothing', () => {
     const few = { ...measured({ roundTripMs: 1 }), roundTrip: steady(1, ENOUGH_ROUND_TRIPS - 1) };
     expect(adviseTimings(few, DEFAULTS)).toMatchObject({ verdict: 'notEnoughSamples', recommended: undefined });
     expect(adviseTimings(few, DEFAULTS).reasons[0]?.text).toContain('199 round trips');
     expect(adviseTimings(NOTHING_MEASURED, DEFAULTS).verdict).toBe('notEnoughSamples');
   });
 
-  test('few samples is tooTight all the same where half of them are too long: leaders of a moment measure no more', () => {
+  test('a few samples give tooTight if their median is too long, since short-lived leaders collect no more', () => {
     const hopeless = { ...measured({ roundTripMs: 1 }), roundTrip: steady(440, 5) };
     expect(adviseTimings(hopeless, DEFAULTS).verdict).toBe('tooTight');
-    // Mutant: one that took long among a few that did not is an accident.
-    const accident = { ...hopeless, roundTrip: { ...steady(440, 5), p50Ms: 1 } };
-    expect(adviseTimings(accident, DEFAULTS).verdict).toBe('notEnoughSamples');
+    // Counterexample: one long round trip among a few short ones is an outlier.
+    const outlier = { ...hopeless, roundTrip: { ...steady(440, 5), p50Ms: 1 } };
+    expect(adviseTimings(outlier, DEFAULTS).verdict).toBe('notEnoughSamples');
   });
 });
 
-test('the judgement without reasons is the one with them, however little was measured', async () => {
+test('judgeTimings equals adviseTimings without the reasons, for any number of samples', async () => {
   await fc.assert(
     fc.property(anyCosts(), fc.nat({ max: 2 * ENOUGH_ROUND_TRIPS }), (costs, count) => {
       const few = { ...measured(costs), roundTrip: steady(costs.roundTripMs, count) };
@@ -130,13 +130,13 @@ function recommendedFor(costs: Costs, maxClockDrift = DEFAULT_TIMINGS.maxClockDr
 }
 
 describe('the recommended timings', () => {
-  test('are accepted by Node.start, whatever was measured and whatever the drift', async () => {
+  test('recommended timings are valid for any measurements and any clock drift', async () => {
     await fc.assert(
       fc.property(anyCosts(1e9), anyDrift, (costs, drift) => void parseTimings(recommendedFor(costs, drift))),
     );
   });
 
-  test('fit what they were recommended for, and are what would be recommended again', async () => {
+  test('recommended timings fit their measurements, and would be recommended again', async () => {
     await fc.assert(
       fc.property(anyCosts(), anyDrift, (costs, drift) => {
         const recommended = recommendedFor(costs, drift);
@@ -147,7 +147,7 @@ describe('the recommended timings', () => {
     );
   });
 
-  test('have room for two heartbeats lost in a row, and for an order of magnitude', async () => {
+  test('recommended timings allow for two lost heartbeats in a row, and for ten round trips per timeout', async () => {
     await fc.assert(
       fc.property(anyCosts(), anyDrift, (costs, drift) => {
         const { electionTimeoutMinMs, heartbeatIntervalMs } = recommendedFor(costs, drift);
@@ -158,7 +158,7 @@ describe('the recommended timings', () => {
     );
   });
 
-  test('never become shorter when a round trip, a stall or a write becomes longer', async () => {
+  test('recommended timings never shrink when round trips, stalls or writes get longer', async () => {
     await fc.assert(
       fc.property(anyCosts(), anyCosts(), anyDrift, (costs, more, drift) => {
         const worse = {
@@ -174,7 +174,7 @@ describe('the recommended timings', () => {
     );
   });
 
-  test('are written as they are copied, with a reason for each', () => {
+  test('recommended timings are formatted ready to paste, with a reason for each', () => {
     const advice = adviseTimings(measured({ roundTripMs: 150, stallMs: 30, writeMs: 8 }), DEFAULTS);
     expect(advice.recommended && timingsSetting(advice.recommended)).toBe(
       'timings: { electionTimeoutMinMs: 1500, electionTimeoutMaxMs: 3000, heartbeatIntervalMs: 300 }',
@@ -202,7 +202,7 @@ describe('the recommended timings', () => {
   });
 });
 
-test('the worst of several nodes is the worst of each quantity', () => {
+test('worstOf takes the maximum of each statistic across nodes', () => {
   const [one, other] = [{ ...steady(1, 300), longestMs: 90 }, steady(7, 5)];
   expect(worstOf([one, other])).toEqual({ count: 300, p50Ms: 7, p99Ms: 7, recurringMs: 7, longestMs: 90 });
   expect(worstOf([])).toEqual(NO_SPREAD);

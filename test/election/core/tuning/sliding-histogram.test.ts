@@ -1,9 +1,9 @@
-/** What was measured lately, in memory of a fixed size: compared with a list of everything. */
+/** A fixed-size histogram of recent measurements, compared with a list of all values. */
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { NO_SPREAD, SlidingHistogram } from '../../../../src/election/core/tuning/measured.js';
+import { NO_SPREAD, SlidingHistogram } from '../../../../src/election/core/tuning/measured.ts';
 
-/** How much too great a quantile may be: one bucket. */
+/** The factor by which a quantile may be too high: one bucket. */
 const BUCKET = 2 ** (1 / 8);
 
 function histogramOf(values: readonly number[], windowMs = Number.POSITIVE_INFINITY): SlidingHistogram {
@@ -12,12 +12,12 @@ function histogramOf(values: readonly number[], windowMs = Number.POSITIVE_INFIN
   return histogram;
 }
 
-describe('the spread of what was noted', () => {
-  test('is nothing before the first value', () => {
+describe('the spread of recorded values', () => {
+  test('an empty histogram has no spread', () => {
     expect(new SlidingHistogram(1000).spread(5)).toEqual(NO_SPREAD);
   });
 
-  test('has each quantile at the exact one or up to a tenth above it, never above the longest', async () => {
+  test('each quantile is at most one bucket above the exact value, and never above the maximum', async () => {
     const times = fc.double({ min: 0.02, max: 600_000, noNaN: true });
     await fc.assert(
       fc.property(fc.array(times, { minLength: 1, maxLength: 300 }), (values) => {
@@ -34,19 +34,19 @@ describe('the spread of what was noted', () => {
     );
   });
 
-  test('takes whatever a clock may say: nothing, next to nothing, an hour', () => {
+  test('a histogram accepts zero, tiny and hour-long durations', () => {
     expect(histogramOf([0, 1e-9]).spread(0)).toMatchObject({ count: 2, p50Ms: 1e-9, longestMs: 1e-9 });
     expect(histogramOf([3_600_000]).spread(0)).toMatchObject({ count: 1, longestMs: 3_600_000 });
   });
 
-  test('counts on where 16 bits end', () => {
+  test('counts do not overflow at 16 bits', () => {
     const many = Array.from({ length: 70_000 }, () => 1);
     expect(histogramOf([...many, 9]).spread(0)).toMatchObject({ count: 70_001, p50Ms: expect.closeTo(1, 0) });
     expect(histogramOf([...many, ...many.map(() => 9)]).spread(0).p50Ms).toBeCloseTo(1, 0);
     expect(histogramOf([...many, ...many.map(() => 9), 9]).spread(0).p50Ms).toBe(9);
   });
 
-  test('one accident is the longest and no habit; what came three times is one', () => {
+  test('a single outlier sets only the maximum, and three outliers count as recurring', () => {
     const calm = Array.from({ length: 1000 }, () => 1);
     expect(histogramOf([...calm, 900]).spread(0)).toMatchObject({ longestMs: 900, recurringMs: expect.closeTo(1, 0) });
     const { recurringMs } = histogramOf([...calm, 900, 850, 800]).spread(0);
@@ -56,24 +56,24 @@ describe('the spread of what was noted', () => {
 });
 
 describe('the window', () => {
-  test('forgets a part at a time, between three quarters of it and the whole after a value', () => {
-    for (let notedMs = 0; notedMs < 1000; notedMs += 50) {
+  test('a value is kept for at least three quarters of the window, and at most the whole window', () => {
+    for (let recordedMs = 0; recordedMs < 1000; recordedMs += 50) {
       const histogram = new SlidingHistogram(1000);
       histogram.note(1, 0);
-      histogram.note(7, notedMs);
-      for (let nowMs = notedMs; nowMs < notedMs + 750; nowMs += 10) {
-        expect(histogram.spread(nowMs).longestMs, `${notedMs} at ${nowMs}`).toBe(7);
+      histogram.note(7, recordedMs);
+      for (let nowMs = recordedMs; nowMs < recordedMs + 750; nowMs += 10) {
+        expect(histogram.spread(nowMs).longestMs, `${recordedMs} at ${nowMs}`).toBe(7);
       }
-      expect(histogram.spread(notedMs + 1000).longestMs).not.toBe(7);
+      expect(histogram.spread(recordedMs + 1000).longestMs).not.toBe(7);
     }
   });
 
-  test('after a long silence is empty at once', () => {
+  test('a histogram is empty after a long time without values', () => {
     const histogram = histogramOf([5], 1000);
     expect(histogram.spread(1e9)).toEqual(NO_SPREAD);
   });
 
-  test('mutant: without one, nothing is ever forgotten', () => {
+  test('mutant: with an infinite window, old values never expire', () => {
     expect(histogramOf([5]).spread(1e12).count).toBe(1);
   });
 });

@@ -1,24 +1,24 @@
-import type { Instant } from '../../../../src/base/instants.js';
-import type { Term, WriteNumber } from '../../../../src/base/messages.js';
-import type { Persist, Sending } from '../../../../src/election/core/effects.js';
-import type { Input } from '../../../../src/election/core/inputs.js';
-import type { Timeline } from '../../../verification/simulation/cores/timeline.js';
+import type { Instant } from '../../../../src/base/instants.ts';
+import type { Term, WriteNumber } from '../../../../src/base/messages.ts';
+import type { Persist, Sending } from '../../../../src/election/core/effects.ts';
+import type { Input } from '../../../../src/election/core/inputs.ts';
+import type { Timeline } from '../../../verification/simulation/cores/timeline.ts';
 
 type WithoutInstant<T> = T extends Input ? Omit<T, keyof Instant> : never;
 export type WriteEnd = WithoutInstant<Extract<Input, { kind: 'persisted' | 'persistFailed' }>>;
 
-/** The content of a log. */
+/** The contents of a vote file. */
 export interface Stored {
   readonly term: Term;
   readonly votedFor: string | undefined;
   readonly isNew: boolean;
 }
 
-/** The fate of one write. */
+/** The duration and result of one write. */
 export interface WriteFate {
   readonly lastsMs: number;
   readonly fails: boolean;
-  /** A write that fails may be on the disk all the same. */
+  /** A failed write may still have reached the disk. */
   readonly isStored: boolean;
 }
 
@@ -33,8 +33,8 @@ export interface DiskPorts {
 }
 
 /**
- * The disk of one process, on a timeline. Does for a bare elector what `LogWriter` does in a node: makes one write after
- * the other, holds the messages that wait for one, and tells how it has ended.
+ * The simulated disk of one process. It does for a bare elector what `LogWriter` does in a node: it performs one write
+ * at a time, queues the messages that wait for a write, and reports each result.
  */
 export class Disk {
   readonly #ports: DiskPorts;
@@ -58,7 +58,7 @@ export class Disk {
     else this.#held.push(sending);
   }
 
-  /** The process dies. A write that is under way may reach the disk all the same. */
+  /** Kills the process. A pending write may still reach the disk. */
   die(): void {
     this.#isGone = true;
     if (this.#writing !== undefined && this.#ports.fate().isStored) this.#ports.store(this.#writing);

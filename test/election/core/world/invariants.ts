@@ -1,12 +1,12 @@
-import type { Term } from '../../../../src/base/messages.js';
-import { receiverOf, type Sending, type StateChangeEffect } from '../../../../src/election/core/effects.js';
+import type { Term } from '../../../../src/base/messages.ts';
+import { receiverOf, type Sending, type StateChangeEffect } from '../../../../src/election/core/effects.ts';
 import {
   Checks,
   type CoreWorldOptions,
   type InvariantTable,
-} from '../../../verification/simulation/cores/core-world.js';
-import type { Timeline } from '../../../verification/simulation/cores/timeline.js';
-import type { Machine } from './machine.js';
+} from '../../../verification/simulation/cores/core-world.ts';
+import type { Timeline } from '../../../verification/simulation/cores/timeline.ts';
+import type { Machine } from './machine.ts';
 
 const INVARIANTS: InvariantTable = {
   'durable terms': { kind: 'safety', source: 'rule 1' },
@@ -21,7 +21,7 @@ const INVARIANTS: InvariantTable = {
   liveness: { kind: 'liveness', source: 'diss. 3.9' },
 };
 
-/** The invariants of a world of electors, in true time. */
+/** The invariants of a world of electors. They use the simulation's true time, not the nodes' clocks. */
 export class Invariants extends Checks {
   readonly #machines: readonly Machine[];
   readonly #leaders = new Map<Term, string>();
@@ -33,24 +33,22 @@ export class Invariants extends Checks {
     this.#machines = machines;
   }
 
-  /** Terms never run backwards on a disk (rule 1). */
+  /** A stored term never decreases (rule 1). */
   onStore(machine: Machine, term: Term): void {
     if (term < machine.stored.term) {
       this.fail('durable terms', `${machine.id} writes term ${term} after ${machine.stored.term}`);
     }
   }
 
-  /**
-   * One vote a voter and term, for ever, restarts included (rule 1); an observer has none and says nothing (rule 12).
-   */
+  /** A voter grants one vote per term, even across restarts (rule 1). An observer sends nothing (rule 12). */
   onSend(machine: Machine, sending: Sending): void {
     const { message } = sending;
     if (machine.plan.observer) this.fail('observers are silent', `${machine.id} sends a ${message.kind}`);
-    const asks = message.kind === 'voteRequest';
-    if (!asks && !(message.kind === 'voteResponse' && message.granted && !message.preVote)) return;
+    const isRequest = message.kind === 'voteRequest';
+    if (!isRequest && !(message.kind === 'voteResponse' && message.granted && !message.preVote)) return;
     const { term, votedFor } = machine.stored;
-    const candidate = asks ? message.candidate : receiverOf(sending);
-    // With a newer term on the disk, there is no other vote in this one.
+    const candidate = isRequest ? message.candidate : receiverOf(sending);
+    // Once a newer term is stored, the voter cannot vote again in this one.
     if (term < message.term || (term === message.term && votedFor !== candidate)) {
       this.fail(
         'durable votes',
@@ -65,12 +63,12 @@ export class Invariants extends Checks {
     if (candidate !== undefined) this.#votes.set(voterAndTerm, candidate);
   }
 
-  /** A machine starts anew: it shows a follower. */
+  /** A process always starts as a follower. */
   onStart(machine: Machine): void {
     this.#shown.set(machine.id, 'FOLLOWER');
   }
 
-  /** One leader a term (diss. 3.3); LEADER only with a lease (rule 8); what is shown has no gaps. */
+  /** Each term has at most one leader (diss. 3.3), LEADER requires a lease (rule 8), and state changes have no gaps. */
   onStateChange(machine: Machine, { from, to, term, reason }: StateChangeEffect): void {
     this.note(`${to} ${reason}`);
     const shown = this.#shown.get(machine.id);
@@ -92,7 +90,7 @@ export class Invariants extends Checks {
     this.fail('one leader at any instant', `${named}`);
   }
 
-  /** Nothing in these worlds deserves a report: no second owner of an id, no surplus voter, no second leader. */
+  /** Any report is a violation, because these worlds have no duplicate id, surplus voter or second leader. */
   onReport(machine: Machine, code: string, text: string): void {
     this.fail('nothing to report', `${machine.id} says ${code}, ${text}`);
   }

@@ -1,18 +1,18 @@
-import type { Instant } from '../../../../src/base/instants.js';
-import type { Message } from '../../../../src/base/messages.js';
-import { type NodeId, parseNodeId } from '../../../../src/base/names.js';
-import type { Effect, Sending } from '../../../../src/election/core/effects.js';
-import { Elector, type ElectorOptions } from '../../../../src/election/core/elector.js';
-import type { Input } from '../../../../src/election/core/inputs.js';
-import { type Settings, settle } from '../../../../src/election/core/options.js';
-import { Host } from '../../../verification/simulation/cores/host.js';
-import type { Links, Weather } from '../../../verification/simulation/cores/links.js';
-import type { Timeline } from '../../../verification/simulation/cores/timeline.js';
-import { Disk, type Stored, type WriteFate } from './disk.js';
-import type { Invariants } from './invariants.js';
-import type { Fault, MachinePlan, WorldPlan } from './plan.js';
+import type { Instant } from '../../../../src/base/instants.ts';
+import type { Message } from '../../../../src/base/messages.ts';
+import { type NodeId, parseNodeId } from '../../../../src/base/names.ts';
+import type { Effect, Sending } from '../../../../src/election/core/effects.ts';
+import { Elector, type ElectorOptions } from '../../../../src/election/core/elector.ts';
+import type { Input } from '../../../../src/election/core/inputs.ts';
+import { type Settings, settle } from '../../../../src/election/core/options.ts';
+import { Host } from '../../../verification/simulation/cores/host.ts';
+import type { Links, Weather } from '../../../verification/simulation/cores/links.ts';
+import type { Timeline } from '../../../verification/simulation/cores/timeline.ts';
+import { Disk, type Stored, type WriteFate } from './disk.ts';
+import type { Invariants } from './invariants.ts';
+import type { Fault, MachinePlan, WorldPlan } from './plan.ts';
 
-/** Makes one elector: the real class, or one with a rule taken away. */
+/** Creates an elector: the real class, or a mutant. */
 export type MakeElector = (start: ElectorOptions) => Elector;
 
 /** The parts of a world that its machines share. */
@@ -24,13 +24,13 @@ export interface Surroundings {
   readonly weather: Weather<Fault>;
   readonly random: () => number;
   readonly makeElector: MakeElector | undefined;
-  /** Term and vote do not survive a restart: the harm of rule 1. */
+  /** Term and vote do not survive a restart, which violates rule 1. */
   readonly forgetsDisk: boolean;
 }
 
 const WRITE_FAILURE_RATE = 0.02;
 const LATE_WRITE_RATE = 0.3;
-/** Longer than a round of votes, and now and then than an election timeout. */
+/** Longer than a round of votes, and sometimes longer than an election timeout. */
 const MAX_WRITE_MS = 700;
 
 type Command = Input extends infer One ? (One extends Instant ? Omit<One, keyof Instant> : never) : never;
@@ -61,7 +61,7 @@ export class Machine {
       rate: plan.rate,
       receive: (message) => this.#receive(message),
       wake: () => this.command({ kind: 'deadline' }),
-      // Before any event is told, whoever asks here is answered by the clocks.
+      // The application may call `isLeader()` before any input is handled, so the clocks alone must get it right.
       onResume: () => this.#invariants?.checkLeases(),
     });
     this.#disk = this.#openDisk();
@@ -75,7 +75,7 @@ export class Machine {
     return this.#elector;
   }
 
-  /** Tells whether this machine's process would now answer that it leads. Nobody can ask one that sleeps. */
+  /** Whether this machine's `isLeader()` is currently true. False while it sleeps, because nothing can call it then. */
   get leads(): boolean {
     return !this.asleep && (this.#elector?.isLeader(this.#host.instant()) ?? false);
   }
@@ -84,7 +84,7 @@ export class Machine {
     return this.#host.asleep;
   }
 
-  // ---------------------------------------------------------------- its life
+  // ---------------------------------------------------------------- lifecycle
 
   start(): void {
     if (this.#elector === undefined) this.#host.boot(() => this.#boot());
@@ -105,19 +105,19 @@ export class Machine {
     this.#handle({ kind: 'start' });
   }
 
-  /** The process dies, without a word. */
+  /** Kills the process, without a graceful shutdown. */
   kill(): void {
     if (this.#elector !== undefined) this.#disk.die();
     this.#elector = undefined;
     this.#host.stop();
   }
 
-  /** The event loop is blocked. */
+  /** Blocks the event loop. */
   block(forMs: number): void {
     this.#host.block(forMs);
   }
 
-  /** The machine sleeps: the monotonic clock stands still. */
+  /** Suspends the machine, which stops its monotonic clock. */
   suspend(forMs: number): void {
     this.#host.suspend(forMs);
   }
@@ -138,7 +138,7 @@ export class Machine {
     if (this.#elector !== undefined) this.#handle({ kind: 'message', message, grantVote: true });
   }
 
-  // ---------------------------------------------------------------- its process
+  // ---------------------------------------------------------------- process
 
   #handle(command: Command): void {
     const elector = this.#elector;
@@ -168,7 +168,7 @@ export class Machine {
     }
   }
 
-  // ---------------------------------------------------------------- its disk
+  // ---------------------------------------------------------------- disk
 
   #openDisk(): Disk {
     const { timeline } = this.#surroundings;

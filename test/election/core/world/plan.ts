@@ -1,7 +1,7 @@
-import type { Timings } from '../../../../src/base/timings.js';
-import type { Cluster } from '../../../../src/election/core/options.js';
+import type { Timings } from '../../../../src/base/timings.ts';
+import type { Cluster } from '../../../../src/election/core/options.ts';
 
-/** One machine of a world, as it is set up for good. */
+/** The fixed configuration of one machine. */
 export interface MachinePlan {
   readonly id: string;
   readonly observer: boolean;
@@ -10,18 +10,18 @@ export interface MachinePlan {
   readonly rate: number;
 }
 
-/** The parts of a world. They are drawn once, before anything happens in it. */
+/** The configuration of a world. It is chosen at random before the run starts. */
 export interface WorldPlan {
   readonly cluster: Cluster;
   readonly machines: readonly MachinePlan[];
   readonly timings: Partial<Timings>;
   readonly preVote: boolean;
-  /** The chance that a message is lost, and that it is late. */
+  /** The probabilities that a message is lost, and that it is delayed. */
   readonly lossRate: number;
   readonly lateRate: number;
 }
 
-/** The parts of a plan that a test may set. All others are drawn. */
+/** The parts of a plan that a test may set. The rest is random. */
 export interface PlanOptions {
   readonly voters?: number;
   readonly timings?: Partial<Timings>;
@@ -51,7 +51,7 @@ export function drawPlan(random: () => number, options: PlanOptions): WorldPlan 
   const voters = Array.from({ length: size }, (_, index) => `n${index}`);
   const ranked = chance(0.3);
   const machines: MachinePlan[] = voters.map((id, index) => {
-    // One voter at least has to be able to lead.
+    // At least one voter must be able to lead.
     const priority = ranked && index > 0 ? pick(PRIORITIES, 1) : 1;
     return { id, observer: false, priority, rate: rate() };
   });
@@ -81,31 +81,34 @@ export function describePlan({ cluster, machines, timings, preVote, lossRate, la
   ].join('; ');
 }
 
-/** The faults of a world while it is not calm. */
+/** The faults that a world injects until it heals. */
 export const FAULTS = [
   /** A message is lost. */
   'loss',
   /** A message arrives up to 5 s late. */
   'delay',
-  /** Links are cut, each direction by itself. */
+  /** Links are cut, each direction independently. */
   'cut',
-  /** A process dies at once and is started again, its disk kept. */
+  /** A process crashes, and restarts with its disk intact. */
   'restart',
-  /** An event loop is blocked: messages pile up, then come before the timers. */
+  /** An event loop is blocked. Messages queue up, and are then handled before the timers. */
   'pause',
-  /** A machine sleeps: its monotonic clock stands still, its wall clock goes on. */
+  /** A machine sleeps: its monotonic clock stops, and its wall clock keeps running. */
   'suspend',
-  /** A wall clock is set: forward only where machines sleep too, as rule 8 needs one of the two clocks to go on. */
+  /**
+   * A wall clock is set. If machines also sleep, it is only set forward, because rule 8 needs one of the two clocks to
+   * advance.
+   */
   'wallStep',
   /** A write fails, whether or not it reached the disk. */
   'persistFailure',
-  /** A write lasts for up to 0.7 s, while everything else goes on. */
+  /** A write takes up to 0.7 s, while everything else continues. */
   'lateWrite',
-  /** A leader is told to hand over, to anyone or to somebody, and may die right after. */
+  /** A leader is told to transfer leadership, to any voter or to a specific one, and may crash right afterwards. */
   'transfer',
   /** A node is told to campaign. */
   'campaign',
-  /** Nodes are told that some process is gone, which may be true or not. */
+  /** Nodes receive a hint that some process is gone, which may be wrong. */
   'falseHint',
 ] as const;
 

@@ -1,8 +1,8 @@
-import { CoreWorld, type CoreWorldOptions, firstFailure } from '../../../verification/simulation/cores/core-world.js';
-import { Links } from '../../../verification/simulation/cores/links.js';
-import { Invariants } from './invariants.js';
-import { Machine, type MakeElector } from './machine.js';
-import { describePlan, drawPlan, FAULTS, type Fault, type PlanOptions } from './plan.js';
+import { CoreWorld, type CoreWorldOptions, firstFailure } from '../../../verification/simulation/cores/core-world.ts';
+import { Links } from '../../../verification/simulation/cores/links.ts';
+import { Invariants } from './invariants.ts';
+import { Machine, type MakeElector } from './machine.ts';
+import { describePlan, drawPlan, FAULTS, type Fault, type PlanOptions } from './plan.ts';
 
 export interface WorldOptions extends PlanOptions, CoreWorldOptions<Fault> {
   readonly makeElector?: MakeElector;
@@ -36,7 +36,7 @@ export class World extends CoreWorld<Fault> {
     const { timeline, weather, random, machines } = this;
     const plan = drawPlan(random, options);
     this.description = describePlan(plan);
-    this.replay = `GRAFT_SEED=${seed} npx vitest run test/election/core/worlds.test.ts`;
+    this.replay = `GRAFT_SEED=${seed} npx vitest run test/election/core/worlds.full.test.ts`;
     this.links = new Links({ timeline, weather, random, lossRate: plan.lossRate, lateRate: plan.lateRate });
     this.checks = new Invariants(machines, timeline, options.observers);
     const surroundings = { timeline, links: this.links, machines, weather, random, makeElector, forgetsDisk };
@@ -94,7 +94,7 @@ export class World extends CoreWorld<Fault> {
     }
   }
 
-  /** Dies; its peers' connections to it are refused, which some of them notice. */
+  /** Kills a process. Connections to it are then refused, which some of its peers notice. */
   #kill(machine: Machine): void {
     const { timeline, machines, random } = this;
     machine.kill();
@@ -128,8 +128,8 @@ export class World extends CoreWorld<Fault> {
     const leader = machines.find((machine) => machine.leads);
     if (leader === undefined) return;
     checks.note('transfer of a leader');
-    const heirs = leader.elector?.heirs() ?? [];
-    const to = heirs[Math.floor(random() * heirs.length)];
+    const successors = leader.elector?.heirs() ?? [];
+    const to = successors[Math.floor(random() * successors.length)];
     leader.command(random() < 0.5 ? { kind: 'stepDown' } : { kind: 'transfer', to });
     if (random() < 0.3) this.#restart(leader, random() * 500);
   }

@@ -1,14 +1,14 @@
-/** What a handler is told: the claims of nats-io/graft's handler tests. */
+/** The events that a handler receives. Counterparts of the handler tests of nats-io/graft. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { ChanHandler, type GraftError, Node } from '../../../../src/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../../../src/testing/index.js';
-import { scratchDirectory } from '../../../storage/scratch.js';
-import { isMachineDelay } from '../../../support/machine-delays.js';
-import { LoneNode, OTHER, PEER } from './lone-node.js';
+import { ChanHandler, type GraftError, Node } from '../../../../src/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../../../src/testing/index.ts';
+import { isMachineDelay } from '../../../support/machine-delays.ts';
+import { scratchDirectory } from '../../../support/temporary-files.ts';
+import { LoneNode, OTHER, PEER } from './lone-node.ts';
 
-/** The next `count` entries of an iterator that has them. */
+/** Reads the next `count` entries, and throws if the iterator ends first. */
 async function take<Entry>(reader: AsyncIterator<Entry>, count: number): Promise<Entry[]> {
   const entries: Entry[] = [];
   while (entries.length < count) {
@@ -19,7 +19,7 @@ async function take<Entry>(reader: AsyncIterator<Entry>, count: number): Promise
   return entries;
 }
 
-test('state changes are told in order: follower, pre-candidate, candidate, leader, and follower when a newer term is heard', async () => {
+test('a handler receives state changes in order: pre-candidate, candidate, leader, and follower on a newer term', async () => {
   const handler = new ChanHandler();
   const reader = handler.stateChanges();
   const lone = await LoneNode.start({ handler });
@@ -33,8 +33,8 @@ test('state changes are told in order: follower, pre-candidate, candidate, leade
   ]);
 });
 
-test('an error of the log comes to the handler: its code, its cause, and the path in its message', async () => {
-  const directory = await scratchDirectory();
+test('a handler receives a failed write of the vote file with its code, cause and path', async () => {
+  const directory = scratchDirectory();
   const path = join(directory, 'graft.log');
   const handler = new ChanHandler();
   const errors: GraftError[] = [];
@@ -47,7 +47,7 @@ test('an error of the log comes to the handler: its code, its cause, and the pat
     handler,
     log: path,
   });
-  // Nobody can write into a directory that is gone, root included.
+  // Not even root can write to a deleted directory.
   await rm(directory, { recursive: true });
   await vi.waitFor(() => expect(errors.length).toBeGreaterThan(0), { timeout: 20_000, interval: 20 });
   expect(errors[0]).toMatchObject({
@@ -60,7 +60,7 @@ test('an error of the log comes to the handler: its code, its cause, and the pat
   await reading;
 });
 
-test('a handler that nobody reads does not block the node; twenty changes and three errors later, all are read in order', async () => {
+test('an unread ChanHandler does not block the node, and later yields 20 changes and 3 errors in order', async () => {
   const handler = new ChanHandler();
   const changes = handler.stateChanges();
   const errors = handler.errors();
@@ -84,7 +84,7 @@ test('a handler that nobody reads does not block the node; twenty changes and th
   expect(codes).toEqual(['LOG_WRITE_FAILED', 'UNLISTED_VOTER', 'PLAIN_GRAFT_PEER']);
 });
 
-test('a reader that never reads costs a bounded memory, where graft keeps all: what is too old is merged, the newest is right', async () => {
+test('a full ChanHandler merges old state changes and keeps the newest, unlike the unbounded queue of Go graft', async () => {
   const handler = new ChanHandler({ capacity: 3 });
   const reader = handler.stateChanges();
   const lone = await LoneNode.start({ handler });

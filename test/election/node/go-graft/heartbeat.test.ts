@@ -1,9 +1,9 @@
-/** What a heartbeat does to a follower, a candidate and a leader: the claims of nats-io/graft's heartbeat tests. */
+/** How followers, candidates and leaders handle a heartbeat. Counterparts of the heartbeat tests of nats-io/graft. */
 import { describe, expect, test } from 'vitest';
-import { LoneNode, OTHER, PEER } from './lone-node.js';
+import { LoneNode, OTHER, PEER } from './lone-node.ts';
 
 describe('a heartbeat to a follower', () => {
-  test('names the leader, is followed only upwards in terms, and each term is durable', async () => {
+  test('a follower adopts the leader of a newer term and persists that term, but ignores an older term', async () => {
     const lone = await LoneNode.start();
     expect(lone.node.state).toBe('FOLLOWER');
     expect(lone.node.leader).toBeUndefined();
@@ -32,21 +32,21 @@ describe('a heartbeat to a candidate', () => {
     return lone;
   }
 
-  test('of an old term changes nothing, and tells the old leader of the new term', async () => {
+  test('a candidate keeps campaigning on a heartbeat of an older term, and responds with its own term', async () => {
     const lone = await candidate();
     await lone.hearsHeartbeat({ term: 2, leader: PEER });
     expect(lone.node).toMatchObject({ state: 'CANDIDATE', leader: undefined, term: 9, vote: lone.node.id });
     expect(lone.said.at(-1)).toMatchObject({ kind: 'heartbeatResponse', term: 9 });
   });
 
-  test('of a newer term makes it a follower without a vote in that term', async () => {
+  test('a candidate that receives a heartbeat of a newer term becomes a follower with no vote in that term', async () => {
     const lone = await candidate();
     await lone.hearsHeartbeat({ term: 10, leader: PEER });
     expect(lone.node).toMatchObject({ state: 'FOLLOWER', leader: PEER, term: 10, vote: undefined });
     expect(lone.durable).toEqual({ term: 10, vote: undefined });
   });
 
-  test('of its own term makes it a follower that keeps its vote, where graft forgets it and may vote again', async () => {
+  test('a candidate that receives a heartbeat of its own term becomes a follower but keeps its vote, unlike in Go graft', async () => {
     const lone = await candidate();
     await lone.hearsHeartbeat({ term: 9, leader: PEER });
     expect(lone.node).toMatchObject({ state: 'FOLLOWER', leader: PEER, term: 9, vote: lone.node.id });
@@ -56,7 +56,7 @@ describe('a heartbeat to a candidate', () => {
 });
 
 describe('a heartbeat to a leader', () => {
-  test('of an old term changes nothing; of a newer term makes it a follower without a vote in that term', async () => {
+  test('a leader ignores a heartbeat of an older term, and on a newer term becomes a follower with no vote', async () => {
     const lone = await LoneNode.start({ logged: { term: 8 } });
     await lone.elect();
     expect(lone.node).toMatchObject({ state: 'LEADER', leader: lone.node.id, term: 9 });
@@ -71,18 +71,18 @@ describe('a heartbeat to a leader', () => {
     expect(lone.durable).toEqual({ term: 20, vote: undefined });
   });
 
-  test('of a newer term that cannot be saved: it steps down at once, reports, answers nothing, and follows once the disk works', async () => {
+  test('a leader that cannot save a newer term steps down, reports the error, and responds only once the disk works', async () => {
     const lone = await LoneNode.start({ logged: { term: 8 } });
     await lone.elect();
     lone.disk.faults = { latencyMs: 0, failure: 1 };
     lone.peerAgrees = false;
-    const saidBefore = lone.said.length;
+    const sentBefore = lone.said.length;
 
     await lone.hearsHeartbeat({ term: 20, leader: PEER, round: 1 });
     expect(lone.node).toMatchObject({ state: 'FOLLOWER', leader: PEER });
     expect(lone.changes.at(-1)).toMatchObject({ from: 'LEADER', to: 'FOLLOWER', term: 9 });
     expect(lone.errors).toMatchObject([{ code: 'LOG_WRITE_FAILED' }]);
-    expect(lone.said.slice(saidBefore)).toEqual([]);
+    expect(lone.said.slice(sentBefore)).toEqual([]);
 
     lone.disk.faults = { latencyMs: 0, failure: 0 };
     await lone.hearsHeartbeat({ term: 20, leader: PEER, round: 2 });

@@ -1,8 +1,8 @@
 // Rule 15: Go graft rejects a candidate whose data is behind without adopting its term, and ignores the terms of
 // rejections. So it can win only by counting past that candidate, one term per election timeout.
 import { expect, test } from 'vitest';
-import { MemoryLog, Node } from '../../../../src/index.js';
-import { MemoryNetwork, MockRpcDriver, SimulatedClock, seededRng } from '../../../../src/testing/index.js';
+import { MemoryLog, Node } from '../../../../src/index.ts';
+import { MemoryNetwork, MockRpcDriver, SimulatedClock, seededRng } from '../../../../src/testing/index.ts';
 
 const PLAIN = { incarnation: 0, round: 0 };
 const REJECTION = {
@@ -42,8 +42,8 @@ async function goPeerWins({ lagging, timings }, seed) {
 
 test.each([
   { what: 'one lagging node', lagging: ['a'], timings: 'default' },
-  { what: 'one with much shorter timings', lagging: ['a'], timings: QUICK },
-  { what: 'two that vote for each other', lagging: ['a', 'b'], timings: 'default' },
-])('a Go peer is elected beside $what', async (setup) => {
+  { what: 'one lagging node with much shorter timings', lagging: ['a'], timings: QUICK },
+  { what: 'two lagging nodes that vote for each other', lagging: ['a', 'b'], timings: 'default' },
+])('an up-to-date Go peer wins an election against $what', async (setup) => {
   for (let seed = 1; seed <= 10; seed++) expect(await goPeerWins(setup, seed), `seed ${seed}`).toBe(true);
 });

@@ -1,13 +1,14 @@
-/** What the log file is to a node: the claims of nats-io/graft's log tests, with real files and the machine's clock. */
+/** How a node uses its vote file, with real files and the real clock. Counterparts of nats-io/graft's log tests. */
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { decodeLog } from '../../../../src/election/storage/format.js';
-import { Node } from '../../../../src/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../../../src/testing/index.js';
-import { goLog, scratchDirectory } from '../../../storage/scratch.js';
+import { decodeLog } from '../../../../src/election/storage/format.ts';
+import { Node } from '../../../../src/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../../../src/testing/index.ts';
+import { goLog } from '../../../storage/scratch.ts';
+import { scratchDirectory } from '../../../support/temporary-files.ts';
 
-/** Short waits, so that a cluster of one leads after 40 ms. */
+/** Short timeouts, so that a cluster of one has a leader after 40 ms. */
 const timings = { electionTimeoutMinMs: 20, electionTimeoutMaxMs: 40, heartbeatIntervalMs: 5 };
 
 async function startOn(log: string, size = 1): Promise<Node> {
@@ -23,14 +24,14 @@ async function startOn(log: string, size = 1): Promise<Node> {
 }
 
 async function newPath(): Promise<string> {
-  return join(await scratchDirectory(), 'graft.log');
+  return join(scratchDirectory(), 'graft.log');
 }
 
 async function logged(path: string) {
   return decodeLog(await readFile(path), path);
 }
 
-test('a node that stands for election has written its term and its vote', async () => {
+test('a candidate persists its term and its vote', async () => {
   const path = await newPath();
   const node = await startOn(path, 3);
   await vi.waitFor(() => expect(node.state).toBe('CANDIDATE'), { timeout: 20_000, interval: 1 });
@@ -40,8 +41,8 @@ test('a node that stands for election has written its term and its vote', async 
   });
 });
 
-describe('the log of a node that leads', () => {
-  test('is refused to a second node, where graft lets two write one file; closed, it gives the next one its term, vote and id', async () => {
+describe('the vote file of a leader', () => {
+  test('a vote file is locked while its node runs, unlike in Go graft, and the next node gets its id and term', async () => {
     const path = await newPath();
     const node = await startOn(path);
     await vi.waitFor(() => expect(node.isLeader()).toBe(true), { timeout: 20_000, interval: 1 });
@@ -54,7 +55,7 @@ describe('the log of a node that leads', () => {
     expect(vote).toBe(id);
   });
 
-  test('stays when it closes, where graft deletes it and so forgets its vote', async () => {
+  test('a node keeps its vote file when it closes, whereas Go graft deletes it and forgets its vote', async () => {
     const path = await newPath();
     const node = await startOn(path);
     await vi.waitFor(() => expect(node.isLeader()).toBe(true), { timeout: 20_000, interval: 1 });
@@ -64,8 +65,8 @@ describe('the log of a node that leads', () => {
   });
 });
 
-describe('a log whose data were changed', () => {
-  test('refuses the start as corrupt, names the file, and is left as it was', async () => {
+describe('a vote file whose data was modified', () => {
+  test('a modified vote file fails the start with LOG_CORRUPT and its path, and is left unchanged', async () => {
     const path = await newPath();
     const node = await startOn(path);
     await vi.waitFor(() => expect(node.isLeader()).toBe(true), { timeout: 20_000, interval: 1 });
@@ -81,11 +82,11 @@ describe('a log whose data were changed', () => {
   });
 });
 
-describe('the digest of a log that graft wrote', () => {
+describe('the digest of a vote file that Go graft wrote', () => {
   test.each([
     ['later-term', 8],
     ['legacy-digest', 5],
-  ])('%s is accepted, in the new form or the old, and the node goes on from its term', async (name, term) => {
+  ])('a node accepts the digest of the Go vote file %s, and continues from its term', async (name, term) => {
     const path = await newPath();
     await writeFile(path, await goLog(name));
     const node = await startOn(path, 3);
@@ -94,7 +95,7 @@ describe('the digest of a log that graft wrote', () => {
     expect((await logged(path)).term).toBeGreaterThanOrEqual(term);
   });
 
-  test('flipped-byte fits neither form: the start is refused', async () => {
+  test('a node does not start on a Go vote file with a flipped byte, which matches neither digest format', async () => {
     const path = await newPath();
     await writeFile(path, await goLog('flipped-byte'));
     await expect(startOn(path, 3)).rejects.toMatchObject({ code: 'LOG_CORRUPT' });

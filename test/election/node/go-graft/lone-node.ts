@@ -1,27 +1,27 @@
-import type { Message, VoteRequest } from '../../../../src/base/messages.js';
-import { parseClusterName, parseNodeId } from '../../../../src/base/names.js';
-import { decodeFrame, encodeFrame } from '../../../../src/election/wire/codec.js';
-import { type GraftError, type Handler, Node, type NodeOptions, type StateChange } from '../../../../src/index.js';
-import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../../src/testing/index.js';
-import { Disk } from '../../../verification/simulation/disk.js';
+import type { Message, VoteRequest } from '../../../../src/base/messages.ts';
+import { parseClusterName, parseNodeId } from '../../../../src/base/names.ts';
+import { decodeFrame, encodeFrame } from '../../../../src/election/wire/codec.ts';
+import { type GraftError, type Handler, Node, type NodeOptions, type StateChange } from '../../../../src/index.ts';
+import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../../../src/testing/index.ts';
+import { Disk } from '../../../verification/simulation/disk.ts';
 
 const CLUSTER = parseClusterName('lone');
 const ID = parseNodeId('n');
-/** The peer that a test speaks for. */
+/** The peer that the test plays. */
 export const PEER = parseNodeId('x');
-/** Another, that never says anything unless a test does. */
+/** A second peer, which sends nothing unless the test does so in its name. */
 export const OTHER = parseNodeId('y');
 
 const PEER_INCARNATION = 77;
 
-/** What a {@link LoneNode} starts from. */
+/** The options of a {@link LoneNode}. */
 export interface LoneOptions extends Pick<Partial<NodeOptions>, 'cluster' | 'handler' | 'preVote' | 'rpc'> {
-  /** What the log holds, which then is no new one. Default: a new log. */
+  /** The initial content of the log, which then does not count as new. Default: a new log. */
   readonly logged?: { readonly term: number; readonly votedFor?: string };
   readonly seed?: number;
 }
 
-/** One real node of three, on a simulated clock; a test speaks for the other two, and hears all that is said to `x`. */
+/** One real node of three, on a simulated clock. The test plays the other two, and sees every message sent to `x`. */
 export class LoneNode {
   readonly clock = new SimulatedClock();
   readonly network = new MemoryNetwork({ clock: this.clock, delayMs: 1 });
@@ -29,7 +29,7 @@ export class LoneNode {
   readonly said: Message[] = [];
   readonly changes: StateChange[] = [];
   readonly errors: GraftError[] = [];
-  /** Whether `x` votes for whoever asks and answers every heartbeat. */
+  /** Whether `x` grants every vote and pre-vote, and acknowledges every heartbeat. */
   peerAgrees = false;
   #node: Node | undefined;
 
@@ -46,8 +46,8 @@ export class LoneNode {
       receive: (bytes) => {
         const message = decodeFrame(bytes);
         lone.said.push(message);
-        const answer = lone.peerAgrees ? agreement(message) : undefined;
-        if (answer !== undefined) peer.send(ID, encodeFrame(answer));
+        const response = lone.peerAgrees ? positiveResponse(message) : undefined;
+        if (response !== undefined) peer.send(ID, encodeFrame(response));
       },
     });
     const clock = new NodeClock(lone.clock);
@@ -76,7 +76,7 @@ export class LoneNode {
     };
   }
 
-  /** Term and vote as a restart would find them, and as the node says they are. */
+  /** The term and vote that a restart would find. `shown` has those that the node reports. */
   get durable(): { readonly term: number; readonly vote: string | undefined } {
     const { term, votedFor } = this.disk.state;
     return { term, vote: votedFor };
@@ -86,7 +86,7 @@ export class LoneNode {
     return { term: this.node.term, vote: this.node.vote };
   }
 
-  /** The node hears `message`, and does all that follows from it at once; what it answers is with `x` a moment later. */
+  /** Delivers `message` to the node, and advances the clock until an immediate response has reached `x`. */
   async hears(message: Message): Promise<void> {
     this.network.inject({ cluster: CLUSTER, to: ID }, message);
     await this.clock.advance(2);
@@ -104,7 +104,7 @@ export class LoneNode {
     });
   }
 
-  /** `x` asks for the vote in `term`; resolves with what it is answered, if it is. */
+  /** Sends a vote request for `term` from `x`. Resolves with the response, if there is one. */
   async asksForVote(term: number, fields: Partial<VoteRequest> = {}): Promise<Message | undefined> {
     const before = this.said.length;
     await this.hears({
@@ -121,13 +121,13 @@ export class LoneNode {
     return this.said.slice(before).find((message) => message.kind === 'voteResponse');
   }
 
-  /** Heard `y` as the leader of `term`, which then fell silent: still a follower, and free to vote again (rule 7). */
+  /** Delivers one heartbeat of `term` from `y`, and waits until the follower's lease grant expires (rule 7). */
   async followedSilentLeader(term: number): Promise<void> {
     await this.hearsHeartbeat({ term, leader: OTHER });
     await this.clock.advance(500);
   }
 
-  /** `x` votes for it: it leads, and its lease holds for as long as `x` goes on answering. */
+  /** Elects the node with the vote of `x`. Its lease holds for as long as `x` acknowledges heartbeats. */
   async elect(): Promise<void> {
     this.peerAgrees = true;
     await this.clock.advanceUntil(() => this.node.isLeader(), 1_500);
@@ -140,7 +140,7 @@ interface HeartbeatFields {
   readonly round?: number;
 }
 
-function agreement(message: Message): Message | undefined {
+function positiveResponse(message: Message): Message | undefined {
   switch (message.kind) {
     case 'preVoteRequest':
     case 'voteRequest':

@@ -1,11 +1,11 @@
-/** A node's life and its elections: the claims of nats-io/graft's node tests. */
+/** The lifecycle of a node, and its elections. Counterparts of the node tests of nats-io/graft. */
 import { describe, expect, test } from 'vitest';
-import type { NodeOptions, RpcDriver } from '../../../../src/index.js';
-import { MemoryLog, Node } from '../../../../src/index.js';
-import { MemoryNetwork, MockRpcDriver } from '../../../../src/testing/index.js';
-import { BEAT, ELECTION, MAX, MIN, ONE_WAY } from '../../../verification/simulation/cluster.js';
-import { simulated } from '../../../verification/simulation/simulated.js';
-import { LoneNode, OTHER } from './lone-node.js';
+import type { NodeOptions, RpcDriver } from '../../../../src/index.ts';
+import { MemoryLog, Node } from '../../../../src/index.ts';
+import { MemoryNetwork, MockRpcDriver } from '../../../../src/testing/index.ts';
+import { BEAT, ELECTION, MAX, MIN, ONE_WAY } from '../../../verification/simulation/cluster.ts';
+import { simulated } from '../../../verification/simulation/simulated.ts';
+import { LoneNode, OTHER } from './lone-node.ts';
 
 describe('a new node', () => {
   const cluster = { name: 'foo', size: 3 };
@@ -17,12 +17,12 @@ describe('a new node', () => {
     ['no driver', { rpc: undefined }, 'MISSING_DRIVER'],
     ['no log', { log: undefined }, 'MISSING_LOG'],
     ['an empty log path', { log: '' }, 'MISSING_LOG'],
-  ])('with %s does not start', async (_what, wrong, code) => {
+  ])('a node with %s does not start', async (_what, wrong, code) => {
     const options: NodeOptions = { cluster, rpc: rpc(), log: new MemoryLog(), ...wrong };
     await expect(Node.start(options)).rejects.toMatchObject({ code });
   });
 
-  test('whose driver cannot start does not start, and lets go of the log', async () => {
+  test('a node whose driver fails to initialize does not start, and releases its log', async () => {
     const log = new MemoryLog();
     const broken: RpcDriver = {
       init: () => Promise.reject(new Error('no network')),
@@ -34,13 +34,13 @@ describe('a new node', () => {
     await expect(log.open()).resolves.toMatchObject({ term: 0 });
   });
 
-  test('is a follower of nobody, in term 0', async () => {
+  test('a new node is a follower in term 0, with no leader and no vote', async () => {
     const { node } = await LoneNode.start();
     expect(node).toMatchObject({ state: 'FOLLOWER', leader: undefined, term: 0, vote: undefined });
   });
 });
 
-test('a closed node says so, has let go of its driver and left no timer', async () => {
+test('a closed node reports CLOSED, has closed its driver and leaves no timer', async () => {
   const lone = await LoneNode.start();
   await lone.clock.advance(300);
   await lone.node.close();
@@ -54,32 +54,32 @@ test('a closed node says so, has let go of its driver and left no timer', async 
   expect(lone.clock.pendingTimers).toBe(0);
 });
 
-test('500 followers of a silent leader, each a seed: each waits from electionTimeoutMin to electionTimeoutMax after the turn of the heir', async () => {
+test('over 500 seeds, election timeouts span the configured range, after the designated successor’s head start', async () => {
   const waits: number[] = [];
   for (let seed = 1; seed <= 500; seed++) {
     const lone = await LoneNode.start({ seed });
     await lone.hearsHeartbeat({ term: 1, leader: OTHER });
-    const heardMs = lone.clock.nowMs() - 2;
-    // The heir, which it is not, has one heartbeat interval to itself (rule 10).
+    const receivedMs = lone.clock.nowMs() - 2;
+    // This node is not the designated successor, which has a head start of one heartbeat interval (rule 10).
     await lone.clock.advanceUntil(() => lone.node.state === 'PRE_CANDIDATE', 2_000);
-    waits.push(lone.clock.nowMs() - heardMs - BEAT);
+    waits.push(lone.clock.nowMs() - receivedMs - BEAT);
   }
   expect(Math.min(...waits)).toBeGreaterThanOrEqual(MIN);
   expect(Math.max(...waits)).toBeLessThan(MAX + 1);
-  // They are random: both ends of the range are reached.
+  // The timeouts are random, so they come close to both ends of the range.
   expect(Math.min(...waits)).toBeLessThan(MIN + 20);
   expect(Math.max(...waits)).toBeGreaterThan(MAX - 20);
 });
 
-describe('one of three that nobody answers', () => {
-  test('asks for pre-votes within two heartbeats, and never raises its term', async () => {
+describe('one voter of three that receives no responses', () => {
+  test('an isolated voter starts a pre-vote within two heartbeat intervals, and never raises its term', async () => {
     const lone = await LoneNode.start();
     await lone.clock.advanceUntil(() => lone.node.state === 'PRE_CANDIDATE', 2 * BEAT);
     await lone.clock.advance(60_000);
     expect(lone.node).toMatchObject({ state: 'PRE_CANDIDATE', term: 0 });
   });
 
-  test('with preVote: false is a candidate within electionTimeoutMax, as in graft, and raises its term for ever', async () => {
+  test('without pre-vote, an isolated voter campaigns within electionTimeoutMaxMs and keeps raising its term', async () => {
     const lone = await LoneNode.start({ preVote: false });
     await lone.clock.advanceUntil(() => lone.node.state === 'CANDIDATE', MAX);
     await lone.clock.advance(60_000);
@@ -87,20 +87,20 @@ describe('one of three that nobody answers', () => {
   });
 });
 
-test('a cluster of one leads by electionTimeoutMax, which a new log waits', async () => {
+test('a single voter with a new log leads within electionTimeoutMaxMs', async () => {
   const lone = await LoneNode.start({ cluster: { name: 'lone', voters: ['n'] } });
   await lone.clock.advanceUntil(() => lone.node.state === 'LEADER', MAX);
   expect(lone.node).toMatchObject({ leader: 'n', term: 1, vote: 'n' });
 });
 
-test('simple election: five nodes, one leader and four followers', async () => {
+test('five nodes elect one leader, and the other four follow', async () => {
   await simulated({ voters: 5 }, async (cluster) => {
     await cluster.untilAgreed({ withinMs: MAX + BEAT });
     expect(cluster.nodes.map(({ state }) => state).sort()).toEqual([...Array(4).fill('FOLLOWER'), 'LEADER']);
   })();
 });
 
-test('staggered start: three nodes, each electionTimeoutMax after the one before: one leader and two followers', async () => {
+test('three nodes that start electionTimeoutMaxMs apart end up with one leader and two followers', async () => {
   await simulated({ voters: 3, started: [] }, async (cluster) => {
     for (const id of ['a', 'b', 'c']) {
       await cluster.restart(id);
@@ -111,7 +111,7 @@ test('staggered start: three nodes, each electionTimeoutMax after the one before
   })();
 });
 
-test('down to one and back: closed one by one, three nodes become one that cannot lead, and with the others back terms match', async () => {
+test('the last of three nodes cannot lead alone, and shares the term of the new leader once the others return', async () => {
   await simulated({ voters: 3 }, async (cluster) => {
     const first = await cluster.untilAgreed({ withinMs: 2 * MAX });
     await cluster.run(3 * BEAT);
@@ -128,7 +128,7 @@ test('down to one and back: closed one by one, three nodes become one that canno
       if (leader !== undefined) await cluster.untilAgreed({ withinMs: MIN + BEAT });
     }
     const [survivor] = cluster.nodes;
-    // It was handed leadership by the last to close, which voted for it: that lasts for one lease.
+    // The last node to close transferred leadership to the survivor and voted for it, so it leads for one lease.
     await cluster.run(BEAT);
     await cluster.until(() => survivor?.isLeader() === false, MIN);
     await cluster.runLeaderless(3 * MAX);
@@ -139,7 +139,7 @@ test('down to one and back: closed one by one, three nodes become one that canno
   })();
 });
 
-test('re-election: of five nodes the leader closes, and one of the four leads within five messages', async () => {
+test('when the leader of five nodes closes, another node leads within three round trips', async () => {
   await simulated({ voters: 5 }, async (cluster) => {
     const leader = await cluster.untilAgreed({ withinMs: 2 * MAX });
     await cluster.run(3 * BEAT);
@@ -149,7 +149,7 @@ test('re-election: of five nodes the leader closes, and one of the four leads wi
   })();
 });
 
-test('network split: leader and one follower of five are cut off: one leader on the side of three, and none beside it, where graft has two', async () => {
+test('when a leader and one follower of five are partitioned off, only the majority has a leader, unlike in Go graft', async () => {
   await simulated({ voters: 5 }, async (cluster) => {
     const old = await cluster.lead('a');
     cluster.split(['a', 'b'], ['c', 'd', 'e']);

@@ -1,7 +1,7 @@
-/** Who gets a follower's, a candidate's and a leader's vote: the claims of nats-io/graft's vote request tests. */
+/** How followers, candidates and leaders vote. Counterparts of the vote request tests of nats-io/graft. */
 import { describe, expect, test } from 'vitest';
-import { quorumSize } from '../../../../src/base/quorum.js';
-import { LoneNode, OTHER, PEER } from './lone-node.js';
+import { quorumSize } from '../../../../src/base/quorum.ts';
+import { LoneNode, OTHER, PEER } from './lone-node.ts';
 
 test.each([
   [1, 1],
@@ -14,7 +14,7 @@ test.each([
   expect(quorumSize(voters)).toBe(quorum);
 });
 
-test('a cluster of none is refused, where graft gives it a quorum of none', async () => {
+test('an empty cluster is rejected, whereas Go graft gives it a quorum of 0', async () => {
   await expect(LoneNode.start({ cluster: { name: 'lone', size: 0 } })).rejects.toMatchObject({
     code: 'INVALID_CLUSTER',
   });
@@ -24,7 +24,7 @@ test('a cluster of none is refused, where graft gives it a quorum of none', asyn
 });
 
 describe('a vote request to a follower', () => {
-  test('of an old term is refused with the own term; of a newer term it gets the vote, durable before it is seen', async () => {
+  test('a follower rejects a vote request of an older term, and persists its vote in a newer term before responding', async () => {
     const lone = await LoneNode.start({ logged: { term: 7 } });
     await lone.followedSilentLeader(8);
     expect(await lone.asksForVote(1)).toMatchObject({ granted: false, term: 8 });
@@ -41,7 +41,7 @@ describe('a vote request to a follower', () => {
     expect(lone.durable).toEqual(lone.shown);
   });
 
-  test('whose application is ahead of the asker is refused; an asker that is further gets the vote in the same term', async () => {
+  test('a follower rejects a candidate whose position is behind, and votes for one that is ahead in the same term', async () => {
     const position = (index: number): Uint8Array => Uint8Array.of(0, 0, 0, index);
     const lone = await LoneNode.start({
       logged: { term: 1 },
@@ -56,7 +56,7 @@ describe('a vote request to a follower', () => {
     expect(lone.durable).toEqual(lone.shown);
   });
 
-  test('whose vote cannot be saved is not answered, which is reported; asked again with a disk that works, it votes', async () => {
+  test('a follower that cannot save its vote reports the error and does not respond, but votes once the disk works', async () => {
     const lone = await LoneNode.start({ logged: { term: 1 } });
     await lone.followedSilentLeader(1);
     lone.disk.faults = { latencyMs: 0, failure: 1 };
@@ -68,7 +68,7 @@ describe('a vote request to a follower', () => {
   });
 });
 
-test('a vote request to a candidate: of an old term or its own refused, of a newer term it gets the vote', async () => {
+test('a candidate rejects vote requests of an older term or its own, and grants one of a newer term', async () => {
   const lone = await LoneNode.start({ logged: { term: 8 }, preVote: false });
   await lone.clock.advanceUntil(() => lone.node.state === 'CANDIDATE', 1_001);
   const own = { term: 9, vote: lone.node.id };
@@ -86,7 +86,7 @@ test('a vote request to a candidate: of an old term or its own refused, of a new
 });
 
 describe('a vote request to a leader', () => {
-  test('is refused whatever its term while the lease holds, and the term not taken over, where graft is dethroned', async () => {
+  test('a leader with a valid lease rejects vote requests of any term and keeps its own term, unlike in Go graft', async () => {
     const lone = await LoneNode.start({ logged: { term: 8 } });
     await lone.elect();
     for (const term of [1, 9, 10]) {
@@ -96,7 +96,7 @@ describe('a vote request to a leader', () => {
     }
   });
 
-  test('gets the vote once nobody answers it any more and its lease is over', async () => {
+  test('a leader whose lease has expired grants a vote request of a newer term', async () => {
     const lone = await LoneNode.start({ logged: { term: 8 } });
     await lone.elect();
     lone.peerAgrees = false;
@@ -107,7 +107,7 @@ describe('a vote request to a leader', () => {
     expect(lone.durable).toEqual(lone.shown);
   });
 
-  test('of a cluster of one, with a failing disk, from a voter that is none of it: neither heard nor written, it leads on', async () => {
+  test('a single voter with a failing disk ignores a vote request from an unlisted node, and keeps leading', async () => {
     const lone = await LoneNode.start({ cluster: { name: 'lone', voters: ['n'] } });
     await lone.clock.advanceUntil(() => lone.node.isLeader(), 1_500);
     lone.disk.faults = { latencyMs: 0, failure: 1 };

@@ -1,7 +1,7 @@
-import { parseNodeId } from '../../../../src/base/names.js';
-import { parseTimings } from '../../../../src/base/timings.js';
-import { Beats, type BeatsEffect, type BeatsInput, type BeatsOutcome } from '../../../../src/host/core/covers/beats.js';
-import type { Beat, BeatAnswer } from '../../../../src/host/core/covers/messages.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import { parseTimings } from '../../../../src/base/timings.ts';
+import { Beats, type BeatsEffect, type BeatsInput, type BeatsOutcome } from '../../../../src/host/core/covers/beats.ts';
+import type { Beat, BeatAnswer } from '../../../../src/host/core/covers/messages.ts';
 
 export const [A, B] = [parseNodeId('a'), parseNodeId('b')];
 

@@ -1,10 +1,10 @@
 // Beats, epochs and their records (docs/internals/groups.md, rules G5 to G7).
 
 import { describe, expect, test } from 'vitest';
-import { preferenceOrder } from '../../../../src/host/core/preference-order.js';
-import { LEASE_MS } from '../../../election/core/electors.js';
-import { VOTERS } from '../../../replica/core/replication/one-replicator.js';
-import { A, B, BeatPair } from './beat-pair.js';
+import { preferenceOrder } from '../../../../src/host/core/preference-order.ts';
+import { LEASE_MS } from '../../../election/core/electors.ts';
+import { VOTERS } from '../../../replica/core/replication/one-replicator.ts';
+import { A, B, BeatPair } from './beat-pair.ts';
 
 const EPOCH = { incarnation: 2, number: 1 };
 const SECOND_EPOCH = { incarnation: 2, number: 2 };

@@ -1,12 +1,12 @@
-import type { Instant } from '../../../../src/base/instants.js';
-import type { Message, Term } from '../../../../src/base/messages.js';
-import type { NodeId } from '../../../../src/base/names.js';
-import type { Rng } from '../../../../src/base/random.js';
-import { ELECTOR_PARTS, Elector, type ElectorParts } from '../../../../src/election/core/elector.js';
-import type { Input } from '../../../../src/election/core/inputs.js';
-import type { Settings } from '../../../../src/election/core/options.js';
-import { Beats, type BeatsInput } from '../../../../src/host/core/covers/beats.js';
-import type { Beat, BeatAnswer } from '../../../../src/host/core/covers/messages.js';
+import type { Instant } from '../../../../src/base/instants.ts';
+import type { Message, Term } from '../../../../src/base/messages.ts';
+import type { NodeId } from '../../../../src/base/names.ts';
+import type { Rng } from '../../../../src/base/random.ts';
+import { ELECTOR_PARTS, Elector, type ElectorParts } from '../../../../src/election/core/elector.ts';
+import type { Input } from '../../../../src/election/core/inputs.ts';
+import type { Settings } from '../../../../src/election/core/options.ts';
+import { Beats, type BeatsInput } from '../../../../src/host/core/covers/beats.ts';
+import type { Beat, BeatAnswer } from '../../../../src/host/core/covers/messages.ts';
 
 /** The classes of a host. A mutant replaces some of them. */
 export interface HostParts {

@@ -1,6 +1,6 @@
-import { type NodeId, parseNodeId } from '../../../../src/base/names.js';
-import { settle } from '../../../../src/election/core/options.js';
-import { CoverHost, HOST_PARTS, type HostMessage, type HostParts } from './cover-host.js';
+import { type NodeId, parseNodeId } from '../../../../src/base/names.ts';
+import { settle } from '../../../../src/election/core/options.ts';
+import { CoverHost, HOST_PARTS, type HostMessage, type HostParts } from './cover-host.ts';
 
 export interface Flight<Message> {
   readonly from: NodeId;

@@ -1,16 +1,17 @@
-// Real clients and clusters, with a generated gateway between them (docs/internals/verification.md#generated-gateways).
+// Real clients and clusters, with a generated gateway between them (test/verification/README.md).
 // GRAFT_GATEWAY_SEEDS=1-3000 runs other seeds, and GRAFT_GATEWAY_SEEDS=17 replays one.
 import { inspect } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { WriteCopies } from '../../../../src/kv/client/kv-copies.js';
-import { KvEndpoint } from '../../../../src/kv/client/kv-endpoint.js';
-import { currentProgram, startCluster, untilWriteIds } from '../cluster.js';
-import { expectIdsOff } from '../upgrade.js';
-import { programWithoutIds } from '../without-ids.js';
-import { Upstreams } from './generated-gateway.js';
-import { type Check, mayCrash, refusesTxn, type World } from './promises.js';
-import { drawWorld, runSeed, type Setting } from './scenario.js';
-import { releasedClient } from './simulated-client.js';
+import { WriteCopies } from '../../../../src/kv/client/kv-copies.ts';
+import { KvEndpoint } from '../../../../src/kv/client/kv-endpoint.ts';
+import { GRAFT_MAIN } from '../../../support/built.ts';
+import { startCluster, untilWriteIds } from '../cluster.ts';
+import { expectIdsOff } from '../upgrade.ts';
+import { programWithoutIds } from '../without-ids.ts';
+import { Upstreams } from './generated-gateway.ts';
+import { type Check, mayCrash, refusesTxn, type World } from './promises.ts';
+import { drawWorld, runSeed, type Setting } from './scenario.ts';
+import { releasedClient } from './simulated-client.ts';
 
 const [FIRST, LAST = FIRST] = (process.env['GRAFT_GATEWAY_SEEDS'] ?? '1-40').split('-').map(Number);
 /** A search for a known fault gives up after running this many seeds. */
@@ -20,7 +21,7 @@ vi.setConfig({ testTimeout: 600_000 + 2_000 * (LAST - FIRST) });
 
 /** Starts a cluster with write ids, and one without. */
 async function setUp(): Promise<Setting> {
-  const programs = [await currentProgram(), await programWithoutIds()];
+  const programs = [GRAFT_MAIN, await programWithoutIds()];
   const [withIds, withoutIds] = await Promise.all(programs.map((program) => startCluster(program, ['a', 'b', 'c'])));
   await untilWriteIds(withIds);
   await expectIdsOff(withoutIds);

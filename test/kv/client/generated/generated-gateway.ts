@@ -1,9 +1,9 @@
 // A gateway whose lasting traits and passing faults are drawn from a seed.
 import { Agent, request } from 'node:http';
 import { posix } from 'node:path';
-import type { KvHttpRequest, KvHttpResponse } from '../../../../src/kv/client/kv-transport.js';
-import { seededRandom } from '../../../support/seeded-random.js';
-import type { SteppedClock } from './simulated-client.js';
+import type { KvHttpRequest, KvHttpResponse } from '../../../../src/kv/client/kv-transport.ts';
+import { seededRandom } from '../../../support/seeded-random.ts';
+import type { SteppedClock } from './simulated-client.ts';
 
 export function dice(seed: number) {
   const next = seededRandom(seed);

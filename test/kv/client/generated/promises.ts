@@ -1,7 +1,7 @@
 // What docs/reference/kv.md promises behind a gateway, and the checks of it. A promise depends only on the gateway, the cluster
 // and the call. It never depends on the requests that the client has chosen, or a wrong choice would excuse itself.
-import { checkMapHistory, type MapOperation } from '../../../verification/histories/map-history.js';
-import { NODE_STATUS, OUTAGE_MS, type Traits } from './generated-gateway.js';
+import { checkMapHistory, type MapOperation } from '../../../verification/histories/map-history.ts';
+import { NODE_STATUS, OUTAGE_MS, type Traits } from './generated-gateway.ts';
 
 export type Check =
   'applied twice' | 'denied write' | 'other key' | 'not linearizable' | 'failed call' | 'lasting harm';

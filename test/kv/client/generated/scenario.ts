@@ -1,8 +1,8 @@
 // One seed: two new clients make calls through a gateway and its faults. Then they, a third one and one of release 2.0 make
 // the same calls without faults.
 import { isDeepStrictEqual } from 'node:util';
-import type { KvClient } from '../../../../src/kv/client/kv-client.js';
-import { type Dice, dice, drawTraits, GeneratedGateway, LATE_MS, type Upstreams } from './generated-gateway.js';
+import type { KvClient } from '../../../../src/kv/client/kv-client.ts';
+import { type Dice, dice, drawTraits, GeneratedGateway, LATE_MS, type Upstreams } from './generated-gateway.ts';
 import {
   type Call,
   type Change,
@@ -11,8 +11,8 @@ import {
   type Outcome,
   type Violation,
   type World,
-} from './promises.js';
-import { type ClientCode, CURRENT, SteppedClock, simulate } from './simulated-client.js';
+} from './promises.ts';
+import { type ClientCode, CURRENT, SteppedClock, simulate } from './simulated-client.ts';
 
 const KEYS = ['k/a', 'k/a', 'k/b', 'k/https://example.com/1', 'k/x/../c'];
 /** What a gateway makes of the last two. */

@@ -1,11 +1,13 @@
 // Runs a client of this code or of release 2.0 in simulated time, while its requests reach real nodes. Time stands still during each of those
 // requests, and only one is in flight, so a seed decides the order of everything.
+import { registerHooks } from 'node:module';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { builtRelease } from '../../../../scripts/build/built-release.mjs';
-import { KvClient } from '../../../../src/kv/client/kv-client.js';
-import { kvClock } from '../../../../src/kv/client/kv-clock.js';
-import { KvTransport } from '../../../../src/kv/client/kv-transport.js';
-import { hasSettled, SimulatedClock } from '../../../../src/testing/clock/simulated-clock.js';
+import { KvClient } from '../../../../src/kv/client/kv-client.ts';
+import { kvClock } from '../../../../src/kv/client/kv-clock.ts';
+import { KvTransport } from '../../../../src/kv/client/kv-transport.ts';
+import { hasSettled, SimulatedClock } from '../../../../src/testing/clock/simulated-clock.ts';
 
 /** For a whole seed. */
 const LIMIT_MS = 1_000_000;
@@ -15,8 +17,14 @@ export type ClientCode = typeof CURRENT;
 
 /** Loads the source, since the bundle of a release hides the clock and the transport. */
 export async function releasedClient(): Promise<ClientCode> {
-  const load = (name: string) => import(join(builtRelease(), `src/kv/client/kv-${name}.ts`));
-  return Object.assign({}, ...(await Promise.all(['client', 'clock', 'transport'].map(load))));
+  const source = pathToFileURL(join(builtRelease(), 'src/')).href;
+  // The sources of 2.0 import each other as `.js`.
+  const hooks = registerHooks({
+    resolve: (name, context, next) =>
+      next(context.parentURL?.startsWith(source) ? name.replace(/^(\..*)\.js$/, '$1.ts') : name, context),
+  });
+  const modules = ['client', 'clock', 'transport'].map((name) => import(`${source}kv/client/kv-${name}.ts`));
+  return Object.assign({}, ...(await Promise.all(modules).finally(() => hooks.deregister())));
 }
 
 export class SteppedClock extends SimulatedClock {

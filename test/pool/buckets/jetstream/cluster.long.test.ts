@@ -1,9 +1,9 @@
 // Pools on a cluster of three real servers, of which some are killed, stand still, or come back with an old disk.
 import { cp, rm } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { bucketSettings } from '../../../../src/pool/buckets/jetstream/stream-settings.js';
-import { JetstreamCluster } from '../../../support/jetstream-cluster.js';
-import { joinAndLead, type Member, watchLeases } from './members.js';
+import { bucketSettings } from '../../../../src/pool/buckets/jetstream/stream-settings.ts';
+import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { joinAndLead, type Member, watchLeases } from './members.ts';
 
 const LIMIT = { timeout: 90_000 };
 const STREAM = 'KV_graft-pools';

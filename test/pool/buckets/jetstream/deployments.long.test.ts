@@ -1,19 +1,19 @@
 // Pools on JetStream in the deployments that go wrong: leaf nodes, restricted accounts, lost stores and absent servers.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect } from 'nats';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { NatsServer } from '../../../../scripts/harness/nats-server.mjs';
 import { freePort } from '../../../../scripts/harness/ports.mjs';
-import { Pool } from '../../../../src/pool/index.js';
-import { graftHere } from '../../../cli/graft-here.js';
-import { readPage } from '../../../docs/pages.js';
-import { RunningService } from '../../../docs/running-service.js';
-import { UserProject } from '../../../docs/user-project.js';
-import { JetstreamCluster } from '../../../support/jetstream-cluster.js';
-import { REPEATED_SIGNALS } from '../../../support/repeated-signals.js';
-import { joinAndLead, watchLeases } from './members.js';
+import { Pool } from '../../../../src/pool/index.ts';
+import { graftHere } from '../../../cli/graft-here.ts';
+import { readPage } from '../../../docs/pages.ts';
+import { RunningService } from '../../../docs/running-service.ts';
+import { UserProject } from '../../../docs/user-project.ts';
+import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { REPEATED_SIGNALS } from '../../../support/repeated-signals.ts';
+import { scratchDirectory } from '../../../support/temporary-files.ts';
+import { joinAndLead, watchLeases } from './members.ts';
 
 // Some tests wait for several elections of a cluster of servers.
 vi.setConfig({ testTimeout: 180_000 });
@@ -21,19 +21,13 @@ vi.setConfig({ testTimeout: 180_000 });
 const LIMIT = { timeout: 60_000 };
 const QUIET = { debug() {}, info() {}, warn() {}, error() {} };
 
-async function folder() {
-  const path = await mkdtemp(join(tmpdir(), 'graft-deployment-'));
-  onTestFinished(() => rm(path, { recursive: true, force: true }));
-  return path;
-}
-
 async function serve(config) {
   const server = await NatsServer.start({ config });
   onTestFinished(() => server.stop());
   return server;
 }
 
-const store = async (more = '') => `jetstream { store_dir: "${await folder()}"\n${more} }\n`;
+const store = async (more = '') => `jetstream { store_dir: "${scratchDirectory()}"\n${more} }\n`;
 const optionsFor = (server, options = {}) => {
   return { name: 'orders', jetstream: { servers: server.url }, promiseMs: 1_000, logger: QUIET, ...options };
 };
@@ -80,7 +74,7 @@ describe('a hub and a leaf node', () => {
       const connection = await connect({ servers: hub.url });
       const second = await member(hub, { jetstream: connection });
       const overlaps = watchLeases([first, second]);
-      const context = join(await folder(), 'edge.json');
+      const context = join(scratchDirectory(), 'edge.json');
       await writeFile(context, JSON.stringify({ url: edge.url, jetstream_domain: 'hub' }));
       for (const flags of [
         ['--server', edge.url, '--js-domain', 'hub'],

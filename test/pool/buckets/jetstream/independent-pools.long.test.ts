@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { builtRelease } from '../../../../scripts/build/built-release.mjs';
-import { Pool } from '../../../../src/pool/index.js';
-import { graftHere } from '../../../cli/graft-here.js';
-import { JetstreamCluster } from '../../../support/jetstream-cluster.js';
+import { Pool } from '../../../../src/pool/index.ts';
+import { graftHere } from '../../../cli/graft-here.ts';
+import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
 
 const LIMIT = { timeout: 30_000 };
 const builds = { current: Pool };

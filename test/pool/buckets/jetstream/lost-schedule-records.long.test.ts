@@ -2,9 +2,9 @@
 import { cpSync, rmSync } from 'node:fs';
 import { connect } from 'nats';
 import { expect, test, vi } from 'vitest';
-import { Pool } from '../../../../src/pool/index.js';
-import { DEFAULT_BUCKET } from '../../../../src/pool/member/options.js';
-import { JetstreamCluster } from '../../../support/jetstream-cluster.js';
+import { Pool } from '../../../../src/pool/index.ts';
+import { DEFAULT_BUCKET } from '../../../../src/pool/member/options.ts';
+import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
 
 const WAIT = { timeout: 60_000, interval: 10 };
 

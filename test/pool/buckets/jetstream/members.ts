@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { Pool, type PoolOptions, type Work } from '../../../../src/pool/index.js';
+import { Pool, type PoolOptions, type Work } from '../../../../src/pool/index.ts';
 
 /** A member of a pool, with what it has told. */
 export interface Member {

@@ -1,18 +1,18 @@
 // graft run --schedule as real processes. GRAFT_SCHEDULE_FAULTS=50 plays the full stories, in a few minutes each.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'nats';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { builtRelease } from '../../../../scripts/build/built-release.mjs';
-import { placeInOrder } from '../../../../src/pool/core/ids.js';
-import { Pool } from '../../../../src/pool/index.js';
-import { DEFAULT_BUCKET } from '../../../../src/pool/member/options.js';
-import { graftHere } from '../../../cli/graft-here.js';
-import { GraftProcess } from '../../../cli/graft-process.js';
-import { JetstreamCluster } from '../../../support/jetstream-cluster.js';
-import { BUCKET_BACKENDS, usePoolBackends } from '../../../support/pool-backends.js';
+import { placeInOrder } from '../../../../src/pool/core/ids.ts';
+import { Pool } from '../../../../src/pool/index.ts';
+import { DEFAULT_BUCKET } from '../../../../src/pool/member/options.ts';
+import { graftHere } from '../../../cli/graft-here.ts';
+import { GraftProcess } from '../../../cli/graft-process.ts';
+import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { BUCKET_BACKENDS, usePoolBackends } from '../../../support/pool-backends.ts';
+import { fileDirectory } from '../../../support/temporary-files.ts';
 
 const FAULTS = Number(process.env['GRAFT_SCHEDULE_FAULTS'] ?? 6);
 const EVERY_SECOND = ['--schedule', '* * * * * *'];
@@ -20,16 +20,14 @@ const EVERY_SECOND = ['--schedule', '* * * * * *'];
 const WAIT = { timeout: 120_000, interval: 10 };
 
 let server: JetstreamCluster;
-let folder: string;
+const folder = fileDirectory();
 let released: string;
 beforeAll(async () => {
   released = join(builtRelease(), 'dist/cli/main.js');
   server = await JetstreamCluster.start(1);
-  folder = mkdtempSync(join(tmpdir(), 'graft-schedule-'));
 }, 300_000);
 afterAll(async () => {
   await server[Symbol.asyncDispose]();
-  rmSync(folder, { recursive: true });
 });
 
 const backends = usePoolBackends(() => server.urls);

@@ -1,9 +1,9 @@
 import { onTestFinished } from 'vitest';
-import * as current from '../../../../src/pool/index.js';
-import { NatsRpcDriver } from '../../../../src/transport/nats/index.js';
-import { graftHere } from '../../../cli/graft-here.js';
-import { JetstreamCluster } from '../../../support/jetstream-cluster.js';
-import { startPostgres } from '../../../support/pool-backends.js';
+import * as current from '../../../../src/pool/index.ts';
+import { NatsRpcDriver } from '../../../../src/transport/nats/index.ts';
+import { graftHere } from '../../../cli/graft-here.ts';
+import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { startPostgres } from '../../../support/pool-backends.ts';
 
 export const LIMIT = { timeout: 40_000, interval: 100 };
 /** Several times what fits into a message of {@link smallServer}. */

@@ -1,10 +1,10 @@
-// The features of tenants.test.ts beside members and voters of release 2.0.
+// The features of tenants.live.full.test.ts beside members and voters of release 2.0.
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { builtRelease } from '../../../../scripts/build/built-release.mjs';
-import * as current from '../../../../src/pool/index.js';
-import { Tenants } from '../../member/tenants.js';
-import { LIMIT, MANY_NAMES, smallServer } from './small-server.js';
+import * as current from '../../../../src/pool/index.ts';
+import { Tenants } from '../../member/tenants.ts';
+import { LIMIT, MANY_NAMES, smallServer } from './small-server.ts';
 
 let old: typeof current;
 beforeAll(async () => {

@@ -6,12 +6,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { PASSWORD, type PostgresServer } from '../../../../scripts/harness/postgres-server.mjs';
-import { PostgresConnection } from '../../../../src/pool/buckets/postgres/postgres-connection.js';
-import { Tables } from '../../../../src/pool/buckets/postgres/tables.js';
-import { Pool } from '../../../../src/pool/index.js';
-import { startPostgres } from '../../../support/pool-backends.js';
-import { Contest, closedAfterTest, LIMIT, refusalOf } from './members.js';
-import { openBucket } from './open-bucket.js';
+import { PostgresConnection } from '../../../../src/pool/buckets/postgres/postgres-connection.ts';
+import { Tables } from '../../../../src/pool/buckets/postgres/tables.ts';
+import { Pool } from '../../../../src/pool/index.ts';
+import { startPostgres } from '../../../support/pool-backends.ts';
+import { Contest, closedAfterTest, LIMIT, refusalOf } from './members.ts';
+import { openBucket } from './open-bucket.ts';
 
 let server: PostgresServer;
 beforeAll(async () => {

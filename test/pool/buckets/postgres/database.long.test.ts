@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { type PostgresServer, startPgBouncer } from '../../../../scripts/harness/postgres-server.mjs';
 import { ensurePgBouncer } from '../../../../scripts/install/ensure-postgres.mjs';
-import { Pool } from '../../../../src/pool/index.js';
-import { startPostgres } from '../../../support/pool-backends.js';
-import { Contest, closedAfterTest, LIMIT, refusalOf, urlOfNewRole } from './members.js';
+import { Pool } from '../../../../src/pool/index.ts';
+import { startPostgres } from '../../../support/pool-backends.ts';
+import { Contest, closedAfterTest, LIMIT, refusalOf, urlOfNewRole } from './members.ts';
 
 async function expectLeader(postgres: string, postgresSchema: string): Promise<void> {
   const contest = new Contest({ postgres, postgresSchema, promiseMs: 1_500 });

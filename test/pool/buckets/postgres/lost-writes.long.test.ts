@@ -2,10 +2,10 @@
 import { readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { PostgresServer } from '../../../../scripts/harness/postgres-server.mjs';
-import { Tables } from '../../../../src/pool/buckets/postgres/tables.js';
-import { startPostgres } from '../../../support/pool-backends.js';
-import { Contest, closedAfterTest, LIMIT, proxyOf } from './members.js';
-import { openBucket } from './open-bucket.js';
+import { Tables } from '../../../../src/pool/buckets/postgres/tables.ts';
+import { startPostgres } from '../../../support/pool-backends.ts';
+import { Contest, closedAfterTest, LIMIT, proxyOf } from './members.ts';
+import { openBucket } from './open-bucket.ts';
 
 /** The WAL writer would otherwise save asynchronous commits within 200 ms. */
 const CARELESS = { settings: { synchronous_commit: 'off', wal_writer_delay: '10s' } };

@@ -1,9 +1,9 @@
 import { inspect } from 'node:util';
 import { expect, onTestFinished, vi } from 'vitest';
 import { PASSWORD, type PostgresServer } from '../../../../scripts/harness/postgres-server.mjs';
-import { Pool, type PoolOptions } from '../../../../src/pool/index.js';
-import { Link } from '../../../verification/chaos/link.js';
-import { joinAndLead, type Member, watchLeases } from '../jetstream/members.js';
+import { Pool, type PoolOptions } from '../../../../src/pool/index.ts';
+import { Link } from '../../../verification/chaos/link.ts';
+import { joinAndLead, type Member, watchLeases } from '../jetstream/members.ts';
 
 export const LIMIT = { timeout: 40_000, interval: 10 };
 

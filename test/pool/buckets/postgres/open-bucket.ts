@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { PostgresBucketDriver } from '../../../../src/pool/buckets/postgres/postgres-bucket-driver.js';
+import { PostgresBucketDriver } from '../../../../src/pool/buckets/postgres/postgres-bucket-driver.ts';
 
 /** Opens the driver's bucket for one test, with a promise for each request. */
 export async function openBucket(

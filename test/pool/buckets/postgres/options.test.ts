@@ -4,9 +4,9 @@ import { createRequire } from 'node:module';
 import { inspect } from 'node:util';
 import pg from 'pg';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { parsePostgresSource } from '../../../../src/pool/buckets/postgres/postgres-options.js';
-import { Pool } from '../../../../src/pool/index.js';
-import { graftHere } from '../../../cli/graft-here.js';
+import { parsePostgresSource } from '../../../../src/pool/buckets/postgres/postgres-options.ts';
+import { Pool } from '../../../../src/pool/index.ts';
+import { graftHere } from '../../../cli/graft-here.ts';
 
 const URL = 'postgres://app:hunter2@127.0.0.1:1/orders';
 const LOGIN = { host: '127.0.0.1', port: 1, user: 'app', password: 'hunter2' };

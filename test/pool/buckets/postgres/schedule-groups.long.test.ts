@@ -1,9 +1,9 @@
 // Groups of thousands of schedules, on real servers and the real clock.
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Pool, type PoolOptions } from '../../../../src/pool/index.js';
-import type { GroupSchedule } from '../../../../src/schedule/group-list.js';
-import { startPostgres } from '../../../support/pool-backends.js';
-import { closedAfterTest } from './members.js';
+import { Pool, type PoolOptions } from '../../../../src/pool/index.ts';
+import type { GroupSchedule } from '../../../../src/schedule/group-list.ts';
+import { startPostgres } from '../../../support/pool-backends.ts';
+import { closedAfterTest } from './members.ts';
 
 const LIMIT = { timeout: 90_000, interval: 200 };
 const ZONES = ['Europe/Berlin', 'America/New_York', 'Asia/Kolkata', 'Australia/Sydney', 'America/Sao_Paulo'];

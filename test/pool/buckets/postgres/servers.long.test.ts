@@ -4,12 +4,12 @@ import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type PostgresServer, startPgBouncer } from '../../../../scripts/harness/postgres-server.mjs';
 import { ensurePgBouncer } from '../../../../scripts/install/ensure-postgres.mjs';
-import { Pool } from '../../../../src/pool/index.js';
-import { graftHere } from '../../../cli/graft-here.js';
-import { startPostgres } from '../../../support/pool-backends.js';
-import { Tenants } from '../../member/tenants.js';
-import { Contest, LIMIT, proxyOf } from './members.js';
-import { openBucket } from './open-bucket.js';
+import { Pool } from '../../../../src/pool/index.ts';
+import { graftHere } from '../../../cli/graft-here.ts';
+import { startPostgres } from '../../../support/pool-backends.ts';
+import { Tenants } from '../../member/tenants.ts';
+import { Contest, LIMIT, proxyOf } from './members.ts';
+import { openBucket } from './open-bucket.ts';
 
 /** Defaults of a database that the driver has to override or withstand. */
 const UNUSUAL = {

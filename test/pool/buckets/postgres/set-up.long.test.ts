@@ -6,12 +6,12 @@ import { freePort } from '../../../../scripts/harness/ports.mjs';
 import { PASSWORD, type PostgresServer, startPgBouncer } from '../../../../scripts/harness/postgres-server.mjs';
 import { Subprocess } from '../../../../scripts/harness/subprocess.mjs';
 import { ensurePgBouncer } from '../../../../scripts/install/ensure-postgres.mjs';
-import { Pool } from '../../../../src/pool/index.js';
-import { graftHere } from '../../../cli/graft-here.js';
-import { entryPointsDir } from '../../../support/compiled.js';
-import { startPostgres } from '../../../support/pool-backends.js';
-import { Authority } from '../../../transport/http/certificates.js';
-import { Contest, closedAfterTest, LIMIT, proxyOf, refusalOf, urlOfNewRole } from './members.js';
+import { Pool } from '../../../../src/pool/index.ts';
+import { graftHere } from '../../../cli/graft-here.ts';
+import { DIST } from '../../../support/built.ts';
+import { startPostgres } from '../../../support/pool-backends.ts';
+import { Authority } from '../../../transport/http/certificates.ts';
+import { Contest, closedAfterTest, LIMIT, proxyOf, refusalOf, urlOfNewRole } from './members.ts';
 
 let server: PostgresServer;
 let ca: Buffer;
@@ -155,7 +155,7 @@ test.each(['responds', 'is silent'])(
   'after close() the process exits if the server %s, and has loaded no NATS client',
   async (state) => {
     const { url, silence } = await proxyOf(server);
-    const args = ['--input-type=module', '-e', MEMBER, pathToFileURL(await entryPointsDir()).href, url];
+    const args = ['--input-type=module', '-e', MEMBER, pathToFileURL(DIST).href, url];
     await using member = new Subprocess(process.execPath, args, { stdin: 'pipe' });
     await member.prints(/leads nightly/);
     if (state === 'is silent') silence();

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { PASSWORD, type PostgresServer } from '../../../../scripts/harness/postgres-server.mjs';
-import { Pool } from '../../../../src/pool/index.js';
-import { graftHere } from '../../../cli/graft-here.js';
-import { startPostgres } from '../../../support/pool-backends.js';
-import { Contest, LIMIT, refusalOf, urlOfNewRole } from './members.js';
+import { Pool } from '../../../../src/pool/index.ts';
+import { graftHere } from '../../../cli/graft-here.ts';
+import { startPostgres } from '../../../support/pool-backends.ts';
+import { Contest, LIMIT, refusalOf, urlOfNewRole } from './members.ts';
 
 let server: PostgresServer;
 let sockets: { path: string } & AsyncDisposable;

@@ -1,9 +1,9 @@
 // A server on which each written row takes 10 ms. A statement with too many writes would time out, and the renewal with it.
 import { expect, test, vi } from 'vitest';
-import { Pool } from '../../../../src/pool/index.js';
-import { range } from '../../../schedule/stage.js';
-import { startPostgres } from '../../../support/pool-backends.js';
-import { closedAfterTest, LIMIT } from './members.js';
+import { Pool } from '../../../../src/pool/index.ts';
+import { range } from '../../../schedule/stage.ts';
+import { startPostgres } from '../../../support/pool-backends.ts';
+import { closedAfterTest, LIMIT } from './members.ts';
 
 async function joinSlowServer() {
   const server = closedAfterTest(await startPostgres());

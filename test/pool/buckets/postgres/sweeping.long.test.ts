@@ -3,10 +3,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { PostgresServer } from '../../../../scripts/harness/postgres-server.mjs';
-import { Tables } from '../../../../src/pool/buckets/postgres/tables.js';
-import { startPostgres } from '../../../support/pool-backends.js';
-import { Contest, LIMIT } from './members.js';
-import { openBucket } from './open-bucket.js';
+import { Tables } from '../../../../src/pool/buckets/postgres/tables.ts';
+import { startPostgres } from '../../../support/pool-backends.ts';
+import { Contest, LIMIT } from './members.ts';
+import { openBucket } from './open-bucket.ts';
 
 let server: PostgresServer;
 beforeAll(async () => {

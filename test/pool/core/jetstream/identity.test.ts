@@ -1,9 +1,9 @@
 // Rules J11 to J13 of docs/internals/pools.md in simulated time: a bucket that is lost, and a pool with two buckets.
 // Each rule has a mutant that shows the harm without it.
 import { describe, expect, test } from 'vitest';
-import { BucketStage, ELECTION } from './stage.js';
-import * as without from './without.js';
-import { BucketWorld } from './world/bucket-world.js';
+import { BucketStage, ELECTION } from './stage.ts';
+import * as without from './without.ts';
+import { BucketWorld } from './world/bucket-world.ts';
 
 const OVERLAP = /one leader at any instant/;
 const as = (Twin) => (Twin === undefined ? {} : { makeMember: (start) => new Twin(start) });

@@ -1,7 +1,7 @@
 // Rule J13 (one bucket): pools of one name share their notices, but are independent if their buckets have different names.
 import { expect, test } from 'vitest';
-import { BucketStage, ELECTION } from './stage.js';
-import { WithOtherBucketsIgnored } from './without.js';
+import { BucketStage, ELECTION } from './stage.ts';
+import { WithOtherBucketsIgnored } from './without.ts';
 
 const OLDER = { id: 2, createdMs: -1 };
 const NEWER = { id: 2, createdMs: 1 };

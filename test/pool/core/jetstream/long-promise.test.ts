@@ -1,7 +1,7 @@
 // Rule J1 (session): a longer promiseMs rides out a longer outage of the bucket, whenever that begins.
 import { expect, test } from 'vitest';
-import { parseElectionName } from '../../../../src/pool/core/ids.js';
-import { BucketStage } from './stage.js';
+import { parseElectionName } from '../../../../src/pool/core/ids.ts';
+import { BucketStage } from './stage.ts';
 
 const GROUP = { group: parseElectionName('shard'), shards: 4 };
 

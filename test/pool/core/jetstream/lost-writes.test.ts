@@ -1,12 +1,12 @@
 // On PostgreSQL, a failover or a restore loses the last writes and keeps the older keys. The driver then changes the
-// pool's id (rules J11 and J12). GRAFT_SEED, GRAFT_SEEDS and GRAFT_SHARDS work as in worlds.test.ts.
+// pool's id (rules J11 and J12). GRAFT_SEED, GRAFT_SEEDS and GRAFT_SHARDS work as in worlds.full.test.ts.
 import { expect, test } from 'vitest';
-import { rounds } from '../../../support/rounds.js';
-import { describeCoreFailure } from '../../../verification/simulation/cores/core-world.js';
-import { BucketStage, type BucketStageOptions, ELECTION } from './stage.js';
-import { WithUnverifiedSessions } from './without.js';
-import { BucketWorld } from './world/bucket-world.js';
-import { POSTGRES_FAULTS } from './world/faults.js';
+import { rounds } from '../../../support/rounds.ts';
+import { describeCoreFailure } from '../../../verification/simulation/cores/core-world.ts';
+import { BucketStage, type BucketStageOptions, ELECTION } from './stage.ts';
+import { WithUnverifiedSessions } from './without.ts';
+import { BucketWorld } from './world/bucket-world.ts';
+import { POSTGRES_FAULTS } from './world/faults.ts';
 
 const { GRAFT_SEED, GRAFT_SEEDS, GRAFT_SHARDS = 0 } = process.env;
 const first = Number(GRAFT_SEED ?? 1);

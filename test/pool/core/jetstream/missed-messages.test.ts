@@ -1,8 +1,8 @@
 // A leader of many elections misses the claim for a purged key (docs/internals/pools.md, rule J14).
 import { expect, test, vi } from 'vitest';
-import { parseElectionName } from '../../../../src/pool/core/ids.js';
-import { BucketStage } from './stage.js';
-import { WithoutRereading } from './without.js';
+import { parseElectionName } from '../../../../src/pool/core/ids.ts';
+import { BucketStage } from './stage.ts';
+import { WithoutRereading } from './without.ts';
 
 const elections = Array.from({ length: 40 }, (_, at) => parseElectionName(`e${at}`));
 const purged = elections.at(-1);

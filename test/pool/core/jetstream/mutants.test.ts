@@ -1,11 +1,11 @@
 // Twins for the rules of docs/internals/pools.md: each protection, taken away. The same story does no harm otherwise.
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Fitness } from '../../../../src/pool/core/fitness.js';
-import { parseElectionName } from '../../../../src/pool/core/ids.js';
-import { BucketStage, ELECTION } from './stage.js';
-import * as without from './without.js';
-import type { MakeBucketMember } from './world/bucket-machine.js';
-import { BucketWorld } from './world/bucket-world.js';
+import { Fitness } from '../../../../src/pool/core/fitness.ts';
+import { parseElectionName } from '../../../../src/pool/core/ids.ts';
+import { BucketStage, ELECTION } from './stage.ts';
+import * as without from './without.ts';
+import type { MakeBucketMember } from './world/bucket-machine.ts';
+import { BucketWorld } from './world/bucket-world.ts';
 
 /** m1 leads, m2 waits, and nothing else happens. */
 function ledByM1(makeMember?: MakeBucketMember): BucketStage {

@@ -1,13 +1,13 @@
 // Rule J10 (limits) of docs/internals/pools.md: quiet elections rest, and stored writes need no read.
 import { expect, test, vi } from 'vitest';
-import { parseNodeId } from '../../../../src/base/names.js';
-import { parseElectionName } from '../../../../src/pool/core/ids.js';
-import { Agenda } from '../../../../src/pool/core/jetstream/agenda.js';
-import { BucketMemberRules } from '../../../../src/pool/core/jetstream/bucket-member-rules.js';
-import { electionOf } from '../../../../src/pool/core/shards.js';
-import { BucketStage, ELECTION } from './stage.js';
-import { BucketWorld } from './world/bucket-world.js';
-import { comparedWithFullScans, withAgenda } from './world/full-scan.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import { parseElectionName } from '../../../../src/pool/core/ids.ts';
+import { Agenda } from '../../../../src/pool/core/jetstream/agenda.ts';
+import { BucketMemberRules } from '../../../../src/pool/core/jetstream/bucket-member-rules.ts';
+import { electionOf } from '../../../../src/pool/core/shards.ts';
+import { BucketStage, ELECTION } from './stage.ts';
+import { BucketWorld } from './world/bucket-world.ts';
+import { comparedWithFullScans, withAgenda } from './world/full-scan.ts';
 
 const group = parseElectionName('shard');
 

@@ -1,7 +1,7 @@
 // The rules of docs/internals/pools.md, one fault at a time, in simulated time.
 import { expect, test } from 'vitest';
-import { parseElectionName } from '../../../../src/pool/core/ids.js';
-import { BucketStage, ELECTION } from './stage.js';
+import { parseElectionName } from '../../../../src/pool/core/ids.ts';
+import { BucketStage, ELECTION } from './stage.ts';
 
 test('one of three members leads within milliseconds of their start', () => {
   const stage = new BucketStage().start('m1', 'm2', 'm3').run(20);

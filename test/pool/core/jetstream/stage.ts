@@ -1,19 +1,19 @@
-import { parseNodeId } from '../../../../src/base/names.js';
-import { type ElectionName, parseElectionName } from '../../../../src/pool/core/ids.js';
-import type { IdentityRecord, ObservedWrite, Revision } from '../../../../src/pool/core/jetstream/records.js';
-import { electionOf, type ShardGroup } from '../../../../src/pool/core/shards.js';
-import { seededRandom } from '../../../support/seeded-random.js';
-import { Weather } from '../../../verification/simulation/cores/links.js';
-import { Timeline } from '../../../verification/simulation/cores/timeline.js';
-import { PoolInvariants } from '../world/invariants.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import { type ElectionName, parseElectionName } from '../../../../src/pool/core/ids.ts';
+import type { IdentityRecord, ObservedWrite, Revision } from '../../../../src/pool/core/jetstream/records.ts';
+import { electionOf, type ShardGroup } from '../../../../src/pool/core/shards.ts';
+import { seededRandom } from '../../../support/seeded-random.ts';
+import { Weather } from '../../../verification/simulation/cores/links.ts';
+import { Timeline } from '../../../verification/simulation/cores/timeline.ts';
+import { PoolInvariants } from '../world/invariants.ts';
 import {
   type BucketCommand,
   BucketMachine,
   type BucketMachineStart,
   type MakeBucketMember,
-} from './world/bucket-machine.js';
-import type { BucketFault } from './world/faults.js';
-import { SimulatedBucket } from './world/simulated-bucket.js';
+} from './world/bucket-machine.ts';
+import type { BucketFault } from './world/faults.ts';
+import { SimulatedBucket } from './world/simulated-bucket.ts';
 
 export const ELECTION = parseElectionName('nightly');
 

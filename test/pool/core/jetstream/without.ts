@@ -1,26 +1,26 @@
-import type { Instant } from '../../../../src/base/instants.js';
-import type { Rng } from '../../../../src/base/random.js';
-import type { ElectionName } from '../../../../src/pool/core/ids.js';
-import type { ElectionClaim } from '../../../../src/pool/core/jetstream/bucket-election.js';
-import { BucketElections, type BucketElectionsDeps } from '../../../../src/pool/core/jetstream/bucket-elections.js';
+import type { Instant } from '../../../../src/base/instants.ts';
+import type { Rng } from '../../../../src/base/random.ts';
+import type { ElectionName } from '../../../../src/pool/core/ids.ts';
+import type { ElectionClaim } from '../../../../src/pool/core/jetstream/bucket-election.ts';
+import { BucketElections, type BucketElectionsDeps } from '../../../../src/pool/core/jetstream/bucket-elections.ts';
 import {
   BucketIdentity,
   type BucketIdentityDeps,
   OtherBuckets,
-} from '../../../../src/pool/core/jetstream/bucket-identity.js';
+} from '../../../../src/pool/core/jetstream/bucket-identity.ts';
 import type {
   BucketDeps,
   BucketMemberInput,
   BucketMemberOutcome,
-} from '../../../../src/pool/core/jetstream/bucket-member-io.js';
-import { BucketMemberRules } from '../../../../src/pool/core/jetstream/bucket-member-rules.js';
+} from '../../../../src/pool/core/jetstream/bucket-member-io.ts';
+import { BucketMemberRules } from '../../../../src/pool/core/jetstream/bucket-member-rules.ts';
 import {
   OtherSession,
   type OtherSessionOptions,
   OtherSessions,
-} from '../../../../src/pool/core/jetstream/other-sessions.js';
-import { OwnSession } from '../../../../src/pool/core/jetstream/own-session.js';
-import type { ReadValue, SessionRecord } from '../../../../src/pool/core/jetstream/records.js';
+} from '../../../../src/pool/core/jetstream/other-sessions.ts';
+import { OwnSession } from '../../../../src/pool/core/jetstream/own-session.ts';
+import type { ReadValue, SessionRecord } from '../../../../src/pool/core/jetstream/records.ts';
 
 // Members of pools on JetStream, each without one protection.
 

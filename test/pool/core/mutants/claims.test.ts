@@ -1,7 +1,7 @@
 // Twins for rule P6 (both sides know the same): each of its protections, taken away. The same story without the change
 // does no harm.
 import { describe, expect, test } from 'vitest';
-import { ELECTION, Stage, type StageOptions } from '../stage.js';
+import { ELECTION, Stage, type StageOptions } from '../stage.ts';
 import {
   WithClaimsOfAnyEpoch,
   WithEndlessCandidacies,
@@ -9,7 +9,7 @@ import {
   WithOldAnswersTaken,
   WithOldFramesTaken,
   WithoutMending,
-} from './without.js';
+} from './without.ts';
 
 describe('a candidacy without an end', () => {
   /** v3 is dead, and each of the other two votes for a different candidate. */

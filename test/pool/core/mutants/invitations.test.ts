@@ -1,8 +1,8 @@
 // Rule P7 (invitations) where one voter is away, and the other two have begun to invite at different times.
 import { describe, expect, test } from 'vitest';
-import { parseElectionName } from '../../../../src/pool/core/ids.js';
-import { Stage, type StageOptions } from '../stage.js';
-import { WithInvitationsThatExpire } from './without.js';
+import { parseElectionName } from '../../../../src/pool/core/ids.ts';
+import { Stage, type StageOptions } from '../stage.ts';
+import { WithInvitationsThatExpire } from './without.ts';
 
 const MEMBERS = Array.from({ length: 12 }, (_, index) => `m${index}`);
 const GROUP = { group: parseElectionName('shard'), shards: 24 };

@@ -1,9 +1,9 @@
 // Twins for rules P4, P5 and P8: each protection of the lease, taken away. The same story without the change does no
 // harm.
 import { describe, expect, test } from 'vitest';
-import { parseElectionName } from '../../../../src/pool/core/ids.js';
-import { VoterRules } from '../../../../src/pool/core/voter/voter-rules.js';
-import { ELECTION, Stage, type StageOptions } from '../stage.js';
+import { parseElectionName } from '../../../../src/pool/core/ids.ts';
+import { VoterRules } from '../../../../src/pool/core/voter/voter-rules.ts';
+import { ELECTION, Stage, type StageOptions } from '../stage.ts';
 import {
   WithAnswersThatRenewAll,
   WithEpochsEndedByHandover,
@@ -15,7 +15,7 @@ import {
   WithPromiseLengthForgotten,
   WithPromisesSeenAtOnce,
   WithWordsOfAnyEpoch,
-} from './without.js';
+} from './without.ts';
 
 /** m1 leads, m2 waits, and nothing else happens. */
 function ledByM1(options: StageOptions): Stage {

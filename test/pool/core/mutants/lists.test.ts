@@ -1,8 +1,8 @@
 // Twins of rules P9 (list of voters) and P10 (replacing voters): without one of their protections, the harm appears.
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../../../src/base/names.js';
-import { ListChange } from '../../../../src/pool/core/reconfiguration/list-change.js';
-import { Stage, type StageOptions } from '../stage.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import { ListChange } from '../../../../src/pool/core/reconfiguration/list-change.ts';
+import { Stage, type StageOptions } from '../stage.ts';
 import {
   WithAcceptedListsIgnored,
   WithChangesMissed,
@@ -16,7 +16,7 @@ import {
   WithTermsOfTheNextList,
   WithTheFirstListForEver,
   WithTooFewLeft,
-} from './without.js';
+} from './without.ts';
 
 /** Three voters that may be replaced. In these stories, v3 moves to the machine `new`, and the old one still runs. */
 function joining(options: StageOptions): Stage {

@@ -1,8 +1,8 @@
 // Rules P10 and P11: a rolling update of slow voters, while ten members lead 10,000 shards.
 import { expect, test } from 'vitest';
-import { parseElectionName } from '../../../../src/pool/core/ids.js';
-import { Stage, type StageOptions } from '../stage.js';
-import { WithAllShardsRepeatedAtOnce, WithoutLearningLeaders } from './without.js';
+import { parseElectionName } from '../../../../src/pool/core/ids.ts';
+import { Stage, type StageOptions } from '../stage.ts';
+import { WithAllShardsRepeatedAtOnce, WithoutLearningLeaders } from './without.ts';
 
 const GROUP = { group: parseElectionName('shard'), shards: 10_000 };
 const MEMBERS = Array.from({ length: 10 }, (_, index) => `m${index + 1}`);

@@ -1,9 +1,9 @@
 // Rule P11 (limits): a pool with little CPU to spare recovers from the loss of all its leases.
 import { describe, expect, test } from 'vitest';
-import { parseElectionName } from '../../../../src/pool/core/ids.js';
-import { MemberRules } from '../../../../src/pool/core/member/member-rules.js';
-import { Stage, type StageOptions } from '../stage.js';
-import { WithoutHeartbeatWindow, WithoutInvitationBackoff } from './without.js';
+import { parseElectionName } from '../../../../src/pool/core/ids.ts';
+import { MemberRules } from '../../../../src/pool/core/member/member-rules.ts';
+import { Stage, type StageOptions } from '../stage.ts';
+import { WithoutHeartbeatWindow, WithoutInvitationBackoff } from './without.ts';
 
 const VOTERS = ['v1', 'v2', 'v3', 'v4', 'v5'];
 const MEMBERS = ['m1', 'm2', 'm3', 'm4'];

@@ -1,9 +1,9 @@
 // Rules P10 and P11: a voter that has restarted hears of one shard group after the other.
 import { expect, test } from 'vitest';
-import { parseElectionName } from '../../../../src/pool/core/ids.js';
-import { MemberRules } from '../../../../src/pool/core/member/member-rules.js';
-import { Stage, type StageOptions } from '../stage.js';
-import { WithoutLearningLeaders } from './without.js';
+import { parseElectionName } from '../../../../src/pool/core/ids.ts';
+import { MemberRules } from '../../../../src/pool/core/member/member-rules.ts';
+import { Stage, type StageOptions } from '../stage.ts';
+import { WithoutLearningLeaders } from './without.ts';
 
 /** Needs as long to repeat one shard as all members need for a thousand. */
 class SlowlyRepeating extends MemberRules {

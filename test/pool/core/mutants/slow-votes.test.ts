@@ -1,7 +1,7 @@
 // Rule P6: after a late vote, a member's candidacies wait for the voters' writes.
 import { describe, expect, test } from 'vitest';
-import { Stage } from '../stage.js';
-import { WithLateCandidates, WithoutWaitForSlowVotes } from './without.js';
+import { Stage } from '../stage.ts';
+import { WithLateCandidates, WithoutWaitForSlowVotes } from './without.ts';
 
 const VOTERS = ['v1', 'v2', 'v3'];
 

@@ -1,15 +1,15 @@
 // Twins for rules P1, P2, P3 and P9: each protection of the vote, taken away. The same story without the change does no
 // harm.
 import { describe, expect, test } from 'vitest';
-import { MemberRules } from '../../../../src/pool/core/member/member-rules.js';
-import { ELECTION, Stage, type StageOptions } from '../stage.js';
+import { MemberRules } from '../../../../src/pool/core/member/member-rules.ts';
+import { ELECTION, Stage, type StageOptions } from '../stage.ts';
 import {
   WithFirstStartByMajority,
   WithFirstStartUnsaid,
   WithoutFloor,
   WithVotesConfirmedFromMemory,
   WithVotesSeenAtOnce,
-} from './without.js';
+} from './without.ts';
 
 describe('a vote that is sent before it is on disk (rule P1)', () => {
   /** m1 asks for votes while no disk writes. Then all voters crash, and m2 joins. */

@@ -1,22 +1,22 @@
-import type { Instant } from '../../../../src/base/instants.js';
-import type { Term } from '../../../../src/base/messages.js';
-import type { ElectionName, Epoch, PoolName, Session, WriteNumber } from '../../../../src/pool/core/ids.js';
-import { MemberRules } from '../../../../src/pool/core/member/member-rules.js';
-import type { Participation } from '../../../../src/pool/core/member/participation.js';
-import { Participations } from '../../../../src/pool/core/member/participations.js';
-import { type Pace, type VoterLink, VoterLinks } from '../../../../src/pool/core/member/voter-links.js';
-import type { MemberInput, MemberOutcome } from '../../../../src/pool/core/member-io.js';
-import type { Answer, VoterList } from '../../../../src/pool/core/messages.js';
-import { FirstStart, Newcomer, type NewcomerOptions } from '../../../../src/pool/core/reconfiguration/first-start.js';
-import { ListAcceptor } from '../../../../src/pool/core/reconfiguration/list-acceptor.js';
-import { ListChange, type ListChangeOptions } from '../../../../src/pool/core/reconfiguration/list-change.js';
-import { SetGuard } from '../../../../src/pool/core/reconfiguration/set-guard.js';
-import type { MemberStatus } from '../../../../src/pool/core/status.js';
-import type { VoterDurableState } from '../../../../src/pool/core/voter/journal.js';
-import { PoolVoting, type VoterContext } from '../../../../src/pool/core/voter/pool-voting.js';
-import type { KnownSession } from '../../../../src/pool/core/voter/sessions.js';
-import type { VoterOutbox, VoterRulesOptions } from '../../../../src/pool/core/voter/voter-io.js';
-import { VoterRules } from '../../../../src/pool/core/voter/voter-rules.js';
+import type { Instant } from '../../../../src/base/instants.ts';
+import type { Term } from '../../../../src/base/messages.ts';
+import type { ElectionName, Epoch, PoolName, Session, WriteNumber } from '../../../../src/pool/core/ids.ts';
+import { MemberRules } from '../../../../src/pool/core/member/member-rules.ts';
+import type { Participation } from '../../../../src/pool/core/member/participation.ts';
+import { Participations } from '../../../../src/pool/core/member/participations.ts';
+import { type Pace, type VoterLink, VoterLinks } from '../../../../src/pool/core/member/voter-links.ts';
+import type { MemberInput, MemberOutcome } from '../../../../src/pool/core/member-io.ts';
+import type { Answer, VoterList } from '../../../../src/pool/core/messages.ts';
+import { FirstStart, Newcomer, type NewcomerOptions } from '../../../../src/pool/core/reconfiguration/first-start.ts';
+import { ListAcceptor } from '../../../../src/pool/core/reconfiguration/list-acceptor.ts';
+import { ListChange, type ListChangeOptions } from '../../../../src/pool/core/reconfiguration/list-change.ts';
+import { SetGuard } from '../../../../src/pool/core/reconfiguration/set-guard.ts';
+import type { MemberStatus } from '../../../../src/pool/core/status.ts';
+import type { VoterDurableState } from '../../../../src/pool/core/voter/journal.ts';
+import { PoolVoting, type VoterContext } from '../../../../src/pool/core/voter/pool-voting.ts';
+import type { KnownSession } from '../../../../src/pool/core/voter/sessions.ts';
+import type { VoterOutbox, VoterRulesOptions } from '../../../../src/pool/core/voter/voter-io.ts';
+import { VoterRules } from '../../../../src/pool/core/voter/voter-rules.ts';
 
 // Voters and members without one of their protections. Everything else is the real code.
 

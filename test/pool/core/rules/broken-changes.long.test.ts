@@ -1,7 +1,7 @@
 // Rule P10: each kind of change survives a crash of any voter in any write. A lost disk is in replacing.test.ts.
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../../src/base/names.js';
-import { Stage } from '../stage.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import { Stage } from '../stage.ts';
 
 interface Story {
   readonly change: string;

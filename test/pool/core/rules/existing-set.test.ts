@@ -1,12 +1,12 @@
 // Rule P9, first start, in the initial cluster state `existing`. GRAFT_SEEDS=500 tries more worlds.
 import { describe, expect, test } from 'vitest';
-import { parseVoterSettings } from '../../../../src/pool/core/options.js';
-import { rounds } from '../../../support/rounds.js';
-import { firstFailure } from '../../../verification/simulation/cores/core-world.js';
-import { WithExistingStateIgnored } from '../mutants/without.js';
-import { Stage } from '../stage.js';
-import { POOL_FAULTS } from '../world/plan.js';
-import { PoolWorld, type PoolWorldOptions } from '../world/world.js';
+import { parseVoterSettings } from '../../../../src/pool/core/options.ts';
+import { rounds } from '../../../support/rounds.ts';
+import { firstFailure } from '../../../verification/simulation/cores/core-world.ts';
+import { WithExistingStateIgnored } from '../mutants/without.ts';
+import { Stage } from '../stage.ts';
+import { POOL_FAULTS } from '../world/plan.ts';
+import { PoolWorld, type PoolWorldOptions } from '../world/world.ts';
 
 const EXISTING = { initialClusterState: 'existing' } as const;
 const NEW = { initialClusterState: 'new' } as const;

@@ -1,13 +1,13 @@
 // Rule P9, first start.
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../../../src/base/names.js';
-import type { Introduction, VoterList } from '../../../../src/pool/core/messages.js';
-import { parseVoterSettings } from '../../../../src/pool/core/options.js';
-import { VoterDurableState } from '../../../../src/pool/core/voter/journal.js';
-import type { VoterEffect } from '../../../../src/pool/core/voter/voter-io.js';
-import { VoterRules } from '../../../../src/pool/core/voter/voter-rules.js';
-import { Stage } from '../stage.js';
-import { frame, introduction, POOL, writes } from '../subjects.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import type { Introduction, VoterList } from '../../../../src/pool/core/messages.ts';
+import { parseVoterSettings } from '../../../../src/pool/core/options.ts';
+import { VoterDurableState } from '../../../../src/pool/core/voter/journal.ts';
+import type { VoterEffect } from '../../../../src/pool/core/voter/voter-io.ts';
+import { VoterRules } from '../../../../src/pool/core/voter/voter-rules.ts';
+import { Stage } from '../stage.ts';
+import { frame, introduction, POOL, writes } from '../subjects.ts';
 
 const LIST: VoterList = {
   number: 1_700,

@@ -1,8 +1,8 @@
 // Rules P7, P8 and P11 of a voter: the members that it invites, and its limits.
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../../../src/base/names.js';
-import { parsePoolName, placeInOrder } from '../../../../src/pool/core/ids.js';
-import type { ClaimKind } from '../../../../src/pool/core/messages.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import { parsePoolName, placeInOrder } from '../../../../src/pool/core/ids.ts';
+import type { ClaimKind } from '../../../../src/pool/core/messages.ts';
 import {
   answers,
   BEGIN,
@@ -15,7 +15,7 @@ import {
   stance,
   VoterSubject,
   vote,
-} from '../subjects.js';
+} from '../subjects.ts';
 
 const OF_REPORT = [{ election: REPORT, term: BEGIN }];
 /** The members m1 to m4, in the order in which they are invited to stand for `report`. */

@@ -1,7 +1,7 @@
 // Rules P5 to P8 of a member: how it becomes leader, how long it leads, and what it sends.
 import { describe, expect, test } from 'vitest';
-import type { MemberEffect } from '../../../../src/pool/core/member-io.js';
-import { MAX_CLAIMS } from '../../../../src/pool/core/messages.js';
+import type { MemberEffect } from '../../../../src/pool/core/member-io.ts';
+import { MAX_CLAIMS } from '../../../../src/pool/core/messages.ts';
 import {
   answer,
   BEGIN,
@@ -15,7 +15,7 @@ import {
   REPORT,
   stance,
   won,
-} from '../subjects.js';
+} from '../subjects.ts';
 
 /**
  * Makes a member that has met the three voters, whose epochs are 10, 20 and 30. It has sent frames 1 to 3, and waits

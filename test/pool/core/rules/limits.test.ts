@@ -1,13 +1,13 @@
 // Rules P11 and J10 (limits): a limit counts only what is in use, and what it has rejected gets its turn later.
 import { describe, expect, test } from 'vitest';
-import { parsePoolName } from '../../../../src/pool/core/ids.js';
-import { MemberRules } from '../../../../src/pool/core/member/member-rules.js';
-import type { MemberInput, MemberOutcome } from '../../../../src/pool/core/member-io.js';
-import { MAX_CLAIMS } from '../../../../src/pool/core/messages.js';
-import { BucketStage } from '../jetstream/stage.js';
-import { WithoutLeavesForSuspendedVoters } from '../mutants/without.js';
-import { ELECTION, Stage, type StageOptions } from '../stage.js';
-import { BEGIN, election, frame, VoterSubject } from '../subjects.js';
+import { parsePoolName } from '../../../../src/pool/core/ids.ts';
+import { MemberRules } from '../../../../src/pool/core/member/member-rules.ts';
+import type { MemberInput, MemberOutcome } from '../../../../src/pool/core/member-io.ts';
+import { MAX_CLAIMS } from '../../../../src/pool/core/messages.ts';
+import { BucketStage } from '../jetstream/stage.ts';
+import { WithoutLeavesForSuspendedVoters } from '../mutants/without.ts';
+import { ELECTION, Stage, type StageOptions } from '../stage.ts';
+import { BEGIN, election, frame, VoterSubject } from '../subjects.ts';
 
 const jobs = (from: number, count: number) =>
   Array.from({ length: count }, (_, index) => election(`job-${from + index}`));

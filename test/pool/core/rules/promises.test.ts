@@ -1,7 +1,7 @@
 // Rules P4 to P6 of a voter: the session that it stands by, how long it does so, and the frames that it takes.
 import { describe, expect, test } from 'vitest';
-import type { VoterEffect } from '../../../../src/pool/core/voter/voter-io.js';
-import { answers, BEGIN, claim, frame, invites, REPORT, stance, VoterSubject, vote, writes } from '../subjects.js';
+import type { VoterEffect } from '../../../../src/pool/core/voter/voter-io.ts';
+import { answers, BEGIN, claim, frame, invites, REPORT, stance, VoterSubject, vote, writes } from '../subjects.ts';
 
 /** Makes a voter to which session 7 leads and session 8 waits, at 500. */
 function ledBy7(): VoterSubject {

@@ -1,7 +1,7 @@
 // Rules P12 and J9 (fair share): the placement of remainders, compared with a search of all placements.
 import { expect, test } from 'vitest';
-import { candidateCost, placeRemainders } from '../../../../src/pool/core/balance/remainders.js';
-import { derivedRng } from '../../../../src/testing/random.js';
+import { candidateCost, placeRemainders } from '../../../../src/pool/core/balance/remainders.ts';
+import { derivedRng } from '../../../../src/testing/random.ts';
 
 const MEMBERS = [1, 2, 3, 4];
 const SUBSETS = Array.from({ length: 16 }, (_, bits) => MEMBERS.filter((_, index) => (bits >> index) & 1));

@@ -1,8 +1,8 @@
 // Rules P9 (list of voters) and P10 (replacing voters), as stories.
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../../../src/base/names.js';
-import { WithoutContradiction, WithoutListeningAlone } from '../mutants/without.js';
-import { Stage, type StageOptions } from '../stage.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import { WithoutContradiction, WithoutListeningAlone } from '../mutants/without.ts';
+import { Stage, type StageOptions } from '../stage.ts';
 
 /** A wall time long after the first start. */
 const LONG_AFTER = 1_800_000_000_000;

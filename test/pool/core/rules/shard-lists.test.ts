@@ -1,11 +1,11 @@
 // Rules P12 and J9 (fair share): shards with names, lists that change, and members that drain.
 import { describe, expect, test } from 'vitest';
-import { ShardList } from '../../../../src/pool/core/balance/shard-list.js';
-import { parseElectionName } from '../../../../src/pool/core/ids.js';
-import type { MemberCall } from '../../../../src/pool/core/member-io.js';
-import { electionOf, type ShardGroup } from '../../../../src/pool/core/shards.js';
-import { BucketStage } from '../jetstream/stage.js';
-import { Stage } from '../stage.js';
+import { ShardList } from '../../../../src/pool/core/balance/shard-list.ts';
+import { parseElectionName } from '../../../../src/pool/core/ids.ts';
+import type { MemberCall } from '../../../../src/pool/core/member-io.ts';
+import { electionOf, type ShardGroup } from '../../../../src/pool/core/shards.ts';
+import { BucketStage } from '../jetstream/stage.ts';
+import { Stage } from '../stage.ts';
 
 const group = parseElectionName('tenant');
 const NAMES = ['acme', 'bolt', 'cave', 'dune', 'echo', 'fern', '17', 'gale'];

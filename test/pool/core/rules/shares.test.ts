@@ -1,8 +1,8 @@
 // Rule P12: each member of a shard group gets a fair share of it, and no more elections change their leader than have to.
 import { describe, expect, test } from 'vitest';
-import { parseNodeId } from '../../../../src/base/names.js';
-import { parseElectionName } from '../../../../src/pool/core/ids.js';
-import { Stage } from '../stage.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import { parseElectionName } from '../../../../src/pool/core/ids.ts';
+import { Stage } from '../stage.ts';
 
 const SHARDS = 100;
 const GROUP = { group: parseElectionName('shard'), shards: SHARDS };

@@ -1,15 +1,15 @@
 // Rule P13, voter sets.
 import { describe, expect, test } from 'vitest';
-import { ListChange } from '../../../../src/pool/core/reconfiguration/list-change.js';
-import { setIdOf } from '../../../../src/pool/core/reconfiguration/voter-sets.js';
+import { ListChange } from '../../../../src/pool/core/reconfiguration/list-change.ts';
+import { setIdOf } from '../../../../src/pool/core/reconfiguration/voter-sets.ts';
 import {
   WithContestIgnored,
   WithForeignAnswersTaken,
   WithForeignListsTaken,
   WithForeignRepliesTaken,
   WithSecondSetsStarted,
-} from '../mutants/without.js';
-import { Stage } from '../stage.js';
+} from '../mutants/without.ts';
+import { Stage } from '../stage.ts';
 
 const OWN = ['v1', 'v2', 'v3'];
 const STAGING = OWN.map((id) => `x-${id}`);

@@ -1,6 +1,6 @@
 // Rules P1 to P3: votes, and the memory of a voter.
 import { describe, expect, test } from 'vitest';
-import { VoterDurableState } from '../../../../src/pool/core/voter/journal.js';
+import { VoterDurableState } from '../../../../src/pool/core/voter/journal.ts';
 import {
   answers,
   BEGIN,
@@ -13,7 +13,7 @@ import {
   VoterSubject,
   vote,
   writes,
-} from '../subjects.js';
+} from '../subjects.ts';
 
 /** Makes a voter that may vote, and that has met session 7. */
 function metAt500(subject = new VoterSubject()): VoterSubject {

@@ -1,8 +1,8 @@
-import { parseNodeId } from '../../../../src/base/names.js';
-import type { VoterSettings } from '../../../../src/pool/core/options.js';
-import type { Surroundings } from './network.js';
-import type { VoterGroup } from './voter-group.js';
-import { VoterMachine } from './voter-machine.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import type { VoterSettings } from '../../../../src/pool/core/options.ts';
+import type { Surroundings } from './network.ts';
+import type { VoterGroup } from './voter-group.ts';
+import { VoterMachine } from './voter-machine.ts';
 
 /** `one`: one of three voters, which can elect nobody. `all`: all three. */
 export type ForeignVoters = 'one' | 'all';

@@ -1,12 +1,12 @@
-import type { Term } from '../../../../src/base/messages.js';
-import type { ElectionName } from '../../../../src/pool/core/ids.js';
-import type { MemberEffect } from '../../../../src/pool/core/member-io.js';
+import type { Term } from '../../../../src/base/messages.ts';
+import type { ElectionName } from '../../../../src/pool/core/ids.ts';
+import type { MemberEffect } from '../../../../src/pool/core/member-io.ts';
 import {
   Checks,
   type CoreWorldOptions,
   type InvariantTable,
-} from '../../../verification/simulation/cores/core-world.js';
-import type { Timeline } from '../../../verification/simulation/cores/timeline.js';
+} from '../../../verification/simulation/cores/core-world.ts';
+import type { Timeline } from '../../../verification/simulation/cores/timeline.ts';
 
 /** A member that can be asked at any instant of true time. */
 export interface WatchedMachine {

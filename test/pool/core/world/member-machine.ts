@@ -1,10 +1,10 @@
-import type { NodeId } from '../../../../src/base/names.js';
-import type { ElectionName, PoolName, Session } from '../../../../src/pool/core/ids.js';
-import { MemberRules } from '../../../../src/pool/core/member/member-rules.js';
-import type { MemberEffect, MemberRulesOptions } from '../../../../src/pool/core/member-io.js';
-import { Host } from '../../../verification/simulation/cores/host.js';
-import type { MemberCommand } from '../commands.js';
-import type { Surroundings } from './network.js';
+import type { NodeId } from '../../../../src/base/names.ts';
+import type { ElectionName, PoolName, Session } from '../../../../src/pool/core/ids.ts';
+import { MemberRules } from '../../../../src/pool/core/member/member-rules.ts';
+import type { MemberEffect, MemberRulesOptions } from '../../../../src/pool/core/member-io.ts';
+import { Host } from '../../../verification/simulation/cores/host.ts';
+import type { MemberCommand } from '../commands.ts';
+import type { Surroundings } from './network.ts';
 
 export type MakeMember = (start: MemberRulesOptions) => MemberRules;
 

@@ -1,4 +1,4 @@
-import type { PoolName, Session } from '../../../../src/pool/core/ids.js';
+import type { PoolName, Session } from '../../../../src/pool/core/ids.ts';
 import type {
   Answer,
   Frame,
@@ -6,13 +6,13 @@ import type {
   Invitation,
   ListMessage,
   ListReply,
-} from '../../../../src/pool/core/messages.js';
-import type { Links, Weather } from '../../../verification/simulation/cores/links.js';
-import type { Timeline } from '../../../verification/simulation/cores/timeline.js';
-import type { PoolInvariants } from './invariants.js';
-import type { MakeMember, MemberMachine } from './member-machine.js';
-import type { PoolFault } from './plan.js';
-import type { MakeVoter, VoterMachine } from './voter-machine.js';
+} from '../../../../src/pool/core/messages.ts';
+import type { Links, Weather } from '../../../verification/simulation/cores/links.ts';
+import type { Timeline } from '../../../verification/simulation/cores/timeline.ts';
+import type { PoolInvariants } from './invariants.ts';
+import type { MakeMember, MemberMachine } from './member-machine.ts';
+import type { PoolFault } from './plan.ts';
+import type { MakeVoter, VoterMachine } from './voter-machine.ts';
 
 type ToVoters =
   | { readonly kind: 'frame'; readonly pool: PoolName; readonly frame: Frame }

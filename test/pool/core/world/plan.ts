@@ -1,5 +1,5 @@
-import { type NodeId, parseNodeId } from '../../../../src/base/names.js';
-import { type ElectionName, parseElectionName } from '../../../../src/pool/core/ids.js';
+import { type NodeId, parseNodeId } from '../../../../src/base/names.ts';
+import { type ElectionName, parseElectionName } from '../../../../src/pool/core/ids.ts';
 
 /** The parameters of a world of pools. They are drawn before anything happens in it. */
 export interface PoolPlan {

@@ -1,8 +1,8 @@
-import type { ListReply, VoterList } from '../../../../src/pool/core/messages.js';
-import type { VoterSettings } from '../../../../src/pool/core/options.js';
-import { ListChange, type ListEdit } from '../../../../src/pool/core/reconfiguration/list-change.js';
-import type { Surroundings } from './network.js';
-import { VoterMachine } from './voter-machine.js';
+import type { ListReply, VoterList } from '../../../../src/pool/core/messages.ts';
+import type { VoterSettings } from '../../../../src/pool/core/options.ts';
+import { ListChange, type ListEdit } from '../../../../src/pool/core/reconfiguration/list-change.ts';
+import type { Surroundings } from './network.ts';
+import { VoterMachine } from './voter-machine.ts';
 
 /** The most voters that a world grows to. */
 const MOST_VOTERS = 6;

@@ -1,13 +1,13 @@
-import type { NodeId } from '../../../../src/base/names.js';
-import type { PoolName, WriteNumber } from '../../../../src/pool/core/ids.js';
-import type { Frame, Introduction, ListMessage } from '../../../../src/pool/core/messages.js';
-import type { VoterSettings } from '../../../../src/pool/core/options.js';
-import { type JournalHeader, type JournalRecord, VoterDurableState } from '../../../../src/pool/core/voter/journal.js';
-import type { VoterEffect, VoterRulesOptions } from '../../../../src/pool/core/voter/voter-io.js';
-import { VoterRules } from '../../../../src/pool/core/voter/voter-rules.js';
-import { Host } from '../../../verification/simulation/cores/host.js';
-import type { VoterCommand } from '../commands.js';
-import type { Surroundings } from './network.js';
+import type { NodeId } from '../../../../src/base/names.ts';
+import type { PoolName, WriteNumber } from '../../../../src/pool/core/ids.ts';
+import type { Frame, Introduction, ListMessage } from '../../../../src/pool/core/messages.ts';
+import type { VoterSettings } from '../../../../src/pool/core/options.ts';
+import { type JournalHeader, type JournalRecord, VoterDurableState } from '../../../../src/pool/core/voter/journal.ts';
+import type { VoterEffect, VoterRulesOptions } from '../../../../src/pool/core/voter/voter-io.ts';
+import { VoterRules } from '../../../../src/pool/core/voter/voter-rules.ts';
+import { Host } from '../../../verification/simulation/cores/host.ts';
+import type { VoterCommand } from '../commands.ts';
+import type { Surroundings } from './network.ts';
 
 type VoterMessage =
   | { readonly kind: 'frame'; readonly pool: PoolName; readonly frame: Frame }

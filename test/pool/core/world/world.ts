@@ -1,14 +1,14 @@
-import { parsePoolName } from '../../../../src/pool/core/ids.js';
-import { parseVoterSettings } from '../../../../src/pool/core/options.js';
-import { CoreWorld, type CoreWorldOptions, firstFailure } from '../../../verification/simulation/cores/core-world.js';
-import { Links } from '../../../verification/simulation/cores/links.js';
-import { ForeignSet, type ForeignVoters } from './foreign-set.js';
-import { LEADERSHIP_COVERAGE, PoolInvariants } from './invariants.js';
-import { type MakeMember, MemberMachine } from './member-machine.js';
-import { PoolNetwork } from './network.js';
-import { describePlan, drawPlan, POOL_FAULTS, type PoolFault, type PoolPlan, type PoolPlanOptions } from './plan.js';
-import { VoterGroup } from './voter-group.js';
-import type { MakeVoter, VoterMachine } from './voter-machine.js';
+import { parsePoolName } from '../../../../src/pool/core/ids.ts';
+import { parseVoterSettings } from '../../../../src/pool/core/options.ts';
+import { CoreWorld, type CoreWorldOptions, firstFailure } from '../../../verification/simulation/cores/core-world.ts';
+import { Links } from '../../../verification/simulation/cores/links.ts';
+import { ForeignSet, type ForeignVoters } from './foreign-set.ts';
+import { LEADERSHIP_COVERAGE, PoolInvariants } from './invariants.ts';
+import { type MakeMember, MemberMachine } from './member-machine.ts';
+import { PoolNetwork } from './network.ts';
+import { describePlan, drawPlan, POOL_FAULTS, type PoolFault, type PoolPlan, type PoolPlanOptions } from './plan.ts';
+import { VoterGroup } from './voter-group.ts';
+import type { MakeVoter, VoterMachine } from './voter-machine.ts';
 
 export interface PoolWorldOptions extends PoolPlanOptions, CoreWorldOptions<PoolFault> {
   readonly makeVoter?: MakeVoter;

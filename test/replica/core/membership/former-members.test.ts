@@ -3,8 +3,8 @@ import {
   isReplacedIn,
   MAX_FORMER_MEMBERS,
   withFormerMembers,
-} from '../../../../src/replica/core/membership/former-members.js';
-import { listOf, RESERVED } from '../../../../src/replica/core/membership/roster.js';
+} from '../../../../src/replica/core/membership/former-members.ts';
+import { listOf, RESERVED } from '../../../../src/replica/core/membership/roster.ts';
 
 /** Gives the id `c` these directories in turn, where `undefined` removes it. Returns those that count as replaced. */
 function replacedAfter(storageIds: readonly (number | undefined)[]) {

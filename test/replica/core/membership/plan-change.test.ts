@@ -1,9 +1,9 @@
 // Restates etcd-io/raft's confchange testdata (simple_*, update, zero) and hashicorp/raft's nextConfiguration_table.
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../../src/base/names.js';
-import { planChange } from '../../../../src/replica/core/membership/plan-change.js';
-import { MAX_REMOVED, withMember, withoutMember } from '../../../../src/replica/core/membership/roster.js';
-import type { Roster } from '../../../../src/replica/core/membership/seats.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import { planChange } from '../../../../src/replica/core/membership/plan-change.ts';
+import { MAX_REMOVED, withMember, withoutMember } from '../../../../src/replica/core/membership/roster.ts';
+import type { Roster } from '../../../../src/replica/core/membership/seats.ts';
 
 /** Parses members such as `a b:learner@here -c`, where `c` was removed. */
 function rosterFrom(text: string): Roster {

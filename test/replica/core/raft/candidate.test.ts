@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodeCandidate, encodeCandidate } from '../../../../src/replica/core/raft/candidate.js';
+import { decodeCandidate, encodeCandidate } from '../../../../src/replica/core/raft/candidate.ts';
 
 test('a candidate travels as numbers of eight bytes, the highest byte first', async () => {
   const number = fc.maxSafeNat();

@@ -1,10 +1,10 @@
 // Each assertion of the Raft core trips on a defect of the replica itself, and none on a message of a peer.
 import { afterEach, expect, test, vi } from 'vitest';
-import type { Elector } from '../../../../src/election/core/elector.js';
-import { RaftState } from '../../../../src/replica/core/raft/raft-state.js';
-import type { Replicator } from '../../../../src/replica/core/replication/replicator.js';
-import { encodeReplicaMessage } from '../../../../src/replica/wire/codec.js';
-import { Cluster } from '../../members/cluster.js';
+import type { Elector } from '../../../../src/election/core/elector.ts';
+import { RaftState } from '../../../../src/replica/core/raft/raft-state.ts';
+import type { Replicator } from '../../../../src/replica/core/replication/replicator.ts';
+import { encodeReplicaMessage } from '../../../../src/replica/wire/codec.ts';
+import { Cluster } from '../../members/cluster.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LeaderContact } from '../../../../src/replica/core/raft/leader-contact.js';
+import { LeaderContact } from '../../../../src/replica/core/raft/leader-contact.ts';
 
 test.each([
   ['no heartbeat', false, [], 0, 0],

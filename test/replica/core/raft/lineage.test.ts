@@ -1,9 +1,9 @@
 // Rule 43, recovery: what a recovered cluster remembers of the old one, and whom it contacts.
 import { expect, test } from 'vitest';
-import { listOf } from '../../../../src/replica/core/membership/roster.js';
-import { awaitedMembers, isEstablished } from '../../../../src/replica/core/raft/lineage.js';
-import { recoveryRecords } from '../../../../src/replica/core/raft/recovery.js';
-import { Succession } from '../../../../src/replica/core/raft/succession.js';
+import { listOf } from '../../../../src/replica/core/membership/roster.ts';
+import { awaitedMembers, isEstablished } from '../../../../src/replica/core/raft/lineage.ts';
+import { recoveryRecords } from '../../../../src/replica/core/raft/recovery.ts';
+import { Succession } from '../../../../src/replica/core/raft/succession.ts';
 
 const membersOf = (ids: string) =>
   [...ids].map((id, at) => ({ id, storageId: at + 1, role: 'voter', address: `${id}:1` }));

@@ -1,14 +1,14 @@
 // The rules that need both the election and the log (docs/internals/replication.md, rules 16, 18, 19, and 22 to 25).
 import { expect, test } from 'vitest';
-import type { Message } from '../../../../src/base/messages.js';
-import { settle } from '../../../../src/election/core/options.js';
-import { encodeCandidate } from '../../../../src/replica/core/raft/candidate.js';
-import { RaftGroup } from '../../../../src/replica/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../../src/replica/core/raft/raft-io.js';
-import { MAX_EARLY_READS } from '../../../../src/replica/core/raft/reads.js';
-import type { RecoveredLog } from '../../../../src/replica/core/replication/log-view.js';
-import { ReplicatedState } from '../../../../src/replica/machine/replicated-state.js';
-import { A, B, C, EMPTY_LOG, recoveredLogOf, VOTERS } from '../replication/one-replicator.js';
+import type { Message } from '../../../../src/base/messages.ts';
+import { settle } from '../../../../src/election/core/options.ts';
+import { encodeCandidate } from '../../../../src/replica/core/raft/candidate.ts';
+import { RaftGroup } from '../../../../src/replica/core/raft/raft-group.ts';
+import type { PostedRaftInput, RaftEffect } from '../../../../src/replica/core/raft/raft-io.ts';
+import { MAX_EARLY_READS } from '../../../../src/replica/core/raft/reads.ts';
+import type { RecoveredLog } from '../../../../src/replica/core/replication/log-view.ts';
+import { ReplicatedState } from '../../../../src/replica/machine/replicated-state.ts';
+import { A, B, C, EMPTY_LOG, recoveredLogOf, VOTERS } from '../replication/one-replicator.ts';
 
 const ONE_ENTRY = { ...EMPTY_LOG, positions: [{ term: 1, index: 1 }] };
 

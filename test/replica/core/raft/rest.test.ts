@@ -1,16 +1,16 @@
 // Whole RaftGroups on the beats of their hosts (docs/internals/groups.md, rule G8; replication.md, rule 35).
 import { describe, expect, test } from 'vitest';
-import { type NodeId, parseNodeId } from '../../../../src/base/names.js';
-import { settle } from '../../../../src/election/core/options.js';
-import { Beats, type BeatsInput } from '../../../../src/host/core/covers/beats.js';
-import { listOf } from '../../../../src/replica/core/membership/roster.js';
-import { RAFT_PARTS, RaftGroup, type RaftParts } from '../../../../src/replica/core/raft/raft-group.js';
-import type { PostedRaftInput, RaftEffect } from '../../../../src/replica/core/raft/raft-io.js';
-import { RaftRest, type RestDeps } from '../../../../src/replica/core/raft/rest.js';
-import { LEASE_MS, preVoteRequest } from '../../../election/core/electors.js';
-import type { Untimed } from '../../../host/core/covers/cover-host.js';
-import { type Flight, Network } from '../../../host/core/covers/network.js';
-import { A, B, C, EMPTY_LOG, recoveredLogOf } from '../replication/one-replicator.js';
+import { type NodeId, parseNodeId } from '../../../../src/base/names.ts';
+import { settle } from '../../../../src/election/core/options.ts';
+import { Beats, type BeatsInput } from '../../../../src/host/core/covers/beats.ts';
+import { listOf } from '../../../../src/replica/core/membership/roster.ts';
+import { RAFT_PARTS, RaftGroup, type RaftParts } from '../../../../src/replica/core/raft/raft-group.ts';
+import type { PostedRaftInput, RaftEffect } from '../../../../src/replica/core/raft/raft-io.ts';
+import { RaftRest, type RestDeps } from '../../../../src/replica/core/raft/rest.ts';
+import { LEASE_MS, preVoteRequest } from '../../../election/core/electors.ts';
+import type { Untimed } from '../../../host/core/covers/cover-host.ts';
+import { type Flight, Network } from '../../../host/core/covers/network.ts';
+import { A, B, C, EMPTY_LOG, recoveredLogOf } from '../replication/one-replicator.ts';
 
 const LOST = Number.POSITIVE_INFINITY;
 const CLUSTER_ID = 7;

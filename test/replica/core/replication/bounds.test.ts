@@ -1,8 +1,8 @@
 // Rule 29, bounds: memory stays bounded with a slow follower, a slow disk, and no quorum. A slow state machine is in
 // test/replica/bounds.test.ts.
 import { expect, test } from 'vitest';
-import type { Replicator, ReplicatorInput } from '../../../../src/replica/core/replication/replicator.js';
-import { A, B, C, EMPTY_LOG, replicatorOf } from './one-replicator.js';
+import type { Replicator, ReplicatorInput } from '../../../../src/replica/core/replication/replicator.ts';
+import { A, B, C, EMPTY_LOG, replicatorOf } from './one-replicator.ts';
 
 const MIB = 1_048_576;
 const PAYLOAD = new Uint8Array(MIB / 4);

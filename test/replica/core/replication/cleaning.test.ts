@@ -5,7 +5,7 @@ import {
   isErasureDue,
   isOversized,
   planCleaning,
-} from '../../../../src/replica/core/replication/cleaning.js';
+} from '../../../../src/replica/core/replication/cleaning.ts';
 
 const upTo = (last: number) => Array.from({ length: last + 1 }, (_, at) => at);
 

@@ -1,7 +1,7 @@
 // Rules 28, 51 and G10: every course of a compaction, with facts that change freely between its actions.
 // Each mutant hides one fact from the planner.
 import { expect, test } from 'vitest';
-import { lastUnwanted, nextAction, retainedAfter } from '../../../../src/replica/core/replication/compaction-plan.js';
+import { lastUnwanted, nextAction, retainedAfter } from '../../../../src/replica/core/replication/compaction-plan.ts';
 
 function combinations(domains: Record<string, readonly unknown[]>) {
   let rows = [[]];

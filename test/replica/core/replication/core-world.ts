@@ -1,20 +1,20 @@
-import { type NodeId, parseNodeId } from '../../../../src/base/names.js';
-import type { Rng } from '../../../../src/base/random.js';
-import { Electorate } from '../../../../src/election/core/electorate.js';
-import { Configuration, hasMember } from '../../../../src/replica/core/membership/configuration.js';
-import type { SeatList } from '../../../../src/replica/core/membership/seats.js';
-import { candidateOf, mayVoteFor } from '../../../../src/replica/core/raft/candidate.js';
-import type { HardState, LogEntry, LogRecord } from '../../../../src/replica/core/replication/log.js';
-import { isAtLeast, type LogPosition } from '../../../../src/replica/core/replication/log.js';
-import { openLog } from '../../../../src/replica/core/replication/log-view.js';
-import type { LogMessage } from '../../../../src/replica/core/replication/messages.js';
-import type { ElectionFacts, ReplicatorEffect } from '../../../../src/replica/core/replication/replication-state.js';
+import { type NodeId, parseNodeId } from '../../../../src/base/names.ts';
+import type { Rng } from '../../../../src/base/random.ts';
+import { Electorate } from '../../../../src/election/core/electorate.ts';
+import { Configuration, hasMember } from '../../../../src/replica/core/membership/configuration.ts';
+import type { SeatList } from '../../../../src/replica/core/membership/seats.ts';
+import { candidateOf, mayVoteFor } from '../../../../src/replica/core/raft/candidate.ts';
+import type { HardState, LogEntry, LogRecord } from '../../../../src/replica/core/replication/log.ts';
+import { isAtLeast, type LogPosition } from '../../../../src/replica/core/replication/log.ts';
+import { openLog } from '../../../../src/replica/core/replication/log-view.ts';
+import type { LogMessage } from '../../../../src/replica/core/replication/messages.ts';
+import type { ElectionFacts, ReplicatorEffect } from '../../../../src/replica/core/replication/replication-state.ts';
 import {
   REPLICATOR_PARTS,
   Replicator,
   type ReplicatorInput,
   type ReplicatorParts,
-} from '../../../../src/replica/core/replication/replicator.js';
+} from '../../../../src/replica/core/replication/replicator.ts';
 
 /** A message in flight, or a disk that reads. */
 interface Flight {

@@ -1,9 +1,9 @@
 // Rule 22, lost disk: a voter that comes back with an empty directory is a new one. It does not vote before the others have
 // given it the seat again.
 import { expect, test } from 'vitest';
-import { seededRng } from '../../../../src/testing/random.js';
-import { CoreWorld, type CoreWorldOptions } from './core-world.js';
-import { IgnoresTheCandidatesList, TakesAnyDirectoryForTheVoters } from './mutants/without.js';
+import { seededRng } from '../../../../src/testing/random.ts';
+import { CoreWorld, type CoreWorldOptions } from './core-world.ts';
+import { IgnoresTheCandidatesList, TakesAnyDirectoryForTheVoters } from './mutants/without.ts';
 
 const CALM_MS = 200;
 

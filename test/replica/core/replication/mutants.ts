@@ -1,5 +1,5 @@
-import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../../src/replica/core/replication/replicator.js';
-import type { CoreWorldOptions } from './core-world.js';
+import { REPLICATOR_PARTS, type ReplicatorParts } from '../../../../src/replica/core/replication/replicator.ts';
+import type { CoreWorldOptions } from './core-world.ts';
 import {
   AcknowledgesAllThatItHas,
   AcknowledgesBeforeTheFlush,
@@ -12,7 +12,7 @@ import {
   PromotesWithoutAQuorum,
   TakesAnyDirectoryForTheVoters,
   TakesAnyWriteForAnEntry,
-} from './mutants/without.js';
+} from './mutants/without.ts';
 
 /** A rule that is taken away, and the number of seeds within which harm must be seen. */
 export interface Mutant {

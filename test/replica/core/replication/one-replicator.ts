@@ -1,8 +1,8 @@
-import { type NodeId, parseNodeId } from '../../../../src/base/names.js';
-import { Electorate } from '../../../../src/election/core/electorate.js';
-import { Configuration } from '../../../../src/replica/core/membership/configuration.js';
-import type { LogViewOptions, RecoveredLog } from '../../../../src/replica/core/replication/log-view.js';
-import { Replicator } from '../../../../src/replica/core/replication/replicator.js';
+import { type NodeId, parseNodeId } from '../../../../src/base/names.ts';
+import { Electorate } from '../../../../src/election/core/electorate.ts';
+import { Configuration } from '../../../../src/replica/core/membership/configuration.ts';
+import type { LogViewOptions, RecoveredLog } from '../../../../src/replica/core/replication/log-view.ts';
+import { Replicator } from '../../../../src/replica/core/replication/replicator.ts';
 
 export const [A, B, C] = [parseNodeId('a'), parseNodeId('b'), parseNodeId('c')];
 export const VOTERS: readonly NodeId[] = [A, B, C];

@@ -1,6 +1,6 @@
 // Rule 28, snapshots: a start joins the newest snapshot and the log that it finds, whatever a crash has left.
 import { describe, expect, test } from 'vitest';
-import { LogView, openLog } from '../../../../src/replica/core/replication/log-view.js';
+import { LogView, openLog } from '../../../../src/replica/core/replication/log-view.ts';
 
 const at = (term: number, index: number) => ({ term, index });
 const none = at(0, 0);

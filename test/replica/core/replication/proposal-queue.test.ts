@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ProposalQueue, type RememberedProposal } from '../../../../src/replica/core/replication/proposal-queue.js';
+import { ProposalQueue, type RememberedProposal } from '../../../../src/replica/core/replication/proposal-queue.ts';
 
 test('a queue of commands agrees with a plain list, also about serial numbers beyond 32 bits', async () => {
   const bases = fc.constantFrom(0, 2 ** 32, 2 ** 52, Number.MAX_SAFE_INTEGER - 65);

@@ -1,10 +1,10 @@
 // The shipped replicators in random worlds: messages are lost, repeated and reordered, machines lose what was not synced,
 // and leaders that nobody follows any more go on for a while.
 import { describe, expect, test } from 'vitest';
-import { seededRng } from '../../../../src/testing/random.js';
-import { rounds } from '../../../support/rounds.js';
-import { CoreWorld, type CoreWorldOptions } from './core-world.js';
-import { MUTANTS } from './mutants.js';
+import { seededRng } from '../../../../src/testing/random.ts';
+import { rounds } from '../../../support/rounds.ts';
+import { CoreWorld, type CoreWorldOptions } from './core-world.ts';
+import { MUTANTS } from './mutants.ts';
 
 const SEEDS = rounds({ quick: 40, all: 4_000 });
 const STEPS = 400;

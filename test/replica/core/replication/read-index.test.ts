@@ -1,10 +1,10 @@
 // Rule 24, reads: the rounds by which a leader finds out, without a clock, that it has not been replaced.
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../../src/base/names.js';
-import { Electorate } from '../../../../src/election/core/electorate.js';
-import { Configuration } from '../../../../src/replica/core/membership/configuration.js';
-import type { ReadRoundAnswer } from '../../../../src/replica/core/replication/messages.js';
-import { answerRound, MAX_WAITING_READS, ReadIndex } from '../../../../src/replica/core/replication/read-index.js';
+import { parseNodeId } from '../../../../src/base/names.ts';
+import { Electorate } from '../../../../src/election/core/electorate.ts';
+import { Configuration } from '../../../../src/replica/core/membership/configuration.ts';
+import type { ReadRoundAnswer } from '../../../../src/replica/core/replication/messages.ts';
+import { answerRound, MAX_WAITING_READS, ReadIndex } from '../../../../src/replica/core/replication/read-index.ts';
 
 const [a, b] = [parseNodeId('a'), parseNodeId('b')];
 

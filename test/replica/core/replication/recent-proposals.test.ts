@@ -1,7 +1,7 @@
 // Rule 26, exactly once: a command that was proposed again is recognised in the log.
 import { expect, test } from 'vitest';
-import { RecentProposals } from '../../../../src/replica/core/replication/recent-proposals.js';
-import { seededRng } from '../../../../src/testing/index.js';
+import { RecentProposals } from '../../../../src/replica/core/replication/recent-proposals.ts';
+import { seededRng } from '../../../../src/testing/index.ts';
 
 const command = (serial: number, appliedIndex: number, origin = 1) => ({ origin, serial, appliedIndex });
 

@@ -1,6 +1,6 @@
 // A leader removes entries that its snapshot has, while followers that are behind still need them.
 import { expect, test } from 'vitest';
-import { A, B, replicatorOf } from './one-replicator.js';
+import { A, B, replicatorOf } from './one-replicator.ts';
 
 test('a follower gets a snapshot, if one has replaced the entry before those that were read for it', () => {
   const positions = [1, 9].map((index) => ({ term: 1, index }));

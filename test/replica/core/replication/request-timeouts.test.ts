@@ -1,7 +1,7 @@
 // Rule 21, matching: when a leader takes a follower for silent, and stops sending entries to it.
 import { expect, test } from 'vitest';
-import type { Replicator } from '../../../../src/replica/core/replication/replicator.js';
-import { A, B, EMPTY_LOG, replicatorOf } from './one-replicator.js';
+import type { Replicator } from '../../../../src/replica/core/replication/replicator.ts';
+import { A, B, EMPTY_LOG, replicatorOf } from './one-replicator.ts';
 
 const election = { term: 1, votedFor: A, leads: true };
 

@@ -1,7 +1,7 @@
 // Every pairing of a small log with a database, judged by their whole histories (rule 52, persistent machines).
 import { expect, test } from 'vitest';
-import { LogView } from '../../../../src/replica/core/replication/log-view.js';
-import { ResumeRules } from '../../../../src/replica/core/replication/resume-rules.js';
+import { LogView } from '../../../../src/replica/core/replication/log-view.ts';
+import { ResumeRules } from '../../../../src/replica/core/replication/resume-rules.ts';
 
 /** A history is the terms of its entries, each of which has two commands. These are all of up to 4 entries in 3 terms. */
 const HISTORIES: number[][] = [[]];

@@ -1,6 +1,6 @@
 // Rule 28, snapshots, and rule 29, bounds.
 import { expect, test } from 'vitest';
-import { SnapshotInbox } from '../../../../src/replica/core/replication/snapshot-inbox.js';
+import { SnapshotInbox } from '../../../../src/replica/core/replication/snapshot-inbox.ts';
 
 const MIB = new Uint8Array(1_048_576);
 const partAt = (offset: number, data: Uint8Array) => ({ term: 1, last: { index: 9 }, length: 1e10, offset, data });

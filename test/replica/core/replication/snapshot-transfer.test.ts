@@ -1,6 +1,6 @@
-// Rule 28, snapshots. Whole transfers are in test/replica/snapshot-window.test.ts and slow-link.test.ts.
+// Rule 28, snapshots. Whole transfers are in test/replica/snapshot-window.full.test.ts and slow-link.full.test.ts.
 import { expect, test } from 'vitest';
-import { SnapshotTransfer } from '../../../../src/replica/core/replication/snapshot-transfer.js';
+import { SnapshotTransfer } from '../../../../src/replica/core/replication/snapshot-transfer.ts';
 
 const LENGTH = 2_000_000_000;
 const LINK = { minTimeoutMs: 100, carriesHeartbeats: false };

@@ -1,5 +1,5 @@
-import { heartbeat, heartbeatResponse } from '../../../election/core/electors.js';
-import type { HandMadeCase, HandMadeWorld } from './hand-made-world.js';
+import { heartbeat, heartbeatResponse } from '../../../election/core/electors.ts';
+import type { HandMadeCase, HandMadeWorld } from './hand-made-world.ts';
 
 const surplus = ['n0', 'n1', 'n2'].map((id) => ({ id, observer: false, priority: 1, rate: 1, position: 0 }));
 const SURPLUS_VOTERS = {

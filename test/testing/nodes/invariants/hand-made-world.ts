@@ -1,8 +1,8 @@
-import type { Message } from '../../../../src/base/messages.js';
-import type { State } from '../../../../src/base/states.js';
-import { parseTimings } from '../../../../src/base/timings.js';
-import type { Invariant, MemberView, WorldEvent, WorldView } from '../../../../src/testing/nodes/events.js';
-import type { Plan } from '../../../../src/testing/nodes/plan.js';
+import type { Message } from '../../../../src/base/messages.ts';
+import type { State } from '../../../../src/base/states.ts';
+import { parseTimings } from '../../../../src/base/timings.ts';
+import type { Invariant, MemberView, WorldEvent, WorldView } from '../../../../src/testing/nodes/events.ts';
+import type { Plan } from '../../../../src/testing/nodes/plan.ts';
 import {
   heartbeat,
   heartbeatResponse,
@@ -11,7 +11,7 @@ import {
   timeoutNow,
   voteGrant,
   voteRequest,
-} from '../../../election/core/electors.js';
+} from '../../../election/core/electors.ts';
 
 export const VOTERS = ['n0', 'n1', 'n2'] as const;
 

@@ -1,12 +1,12 @@
 // The judges of simulated worlds, judged: each is shown a world, made by hand, that breaks it, and one that comes
 // close.
 import { describe, expect, test } from 'vitest';
-import { allInvariants, everyInvariant } from '../../../../src/testing/nodes/invariants/index.js';
-import { AVAILABILITY } from './availability.js';
-import { type HandMadeCase, HandMadeWorld, planOf } from './hand-made-world.js';
-import { LEASES } from './leases.js';
-import { ROLES } from './roles.js';
-import { VOTES } from './votes.js';
+import { allInvariants, everyInvariant } from '../../../../src/testing/nodes/invariants/index.ts';
+import { AVAILABILITY } from './availability.ts';
+import { type HandMadeCase, HandMadeWorld, planOf } from './hand-made-world.ts';
+import { LEASES } from './leases.ts';
+import { ROLES } from './roles.ts';
+import { VOTES } from './votes.ts';
 
 const CASES = [...VOTES, ...LEASES, ...AVAILABILITY, ...ROLES];
 

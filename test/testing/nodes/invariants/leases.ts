@@ -1,5 +1,5 @@
-import { heartbeatResponse } from '../../../election/core/electors.js';
-import type { HandMadeCase } from './hand-made-world.js';
+import { heartbeatResponse } from '../../../election/core/electors.ts';
+import type { HandMadeCase } from './hand-made-world.ts';
 
 const five = ['n0', 'n1', 'n2', 'n3', 'n4'].map((id) => ({ id, observer: false, priority: 1, rate: 1, position: 0 }));
 

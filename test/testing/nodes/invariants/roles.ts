@@ -1,4 +1,4 @@
-import type { HandMadeCase } from './hand-made-world.js';
+import type { HandMadeCase } from './hand-made-world.ts';
 
 const WITH_OBSERVER = {
   machines: [

@@ -1,4 +1,4 @@
-import type { HandMadeCase } from './hand-made-world.js';
+import type { HandMadeCase } from './hand-made-world.ts';
 
 /** Rules 1 and 2: votes, terms, and what of them is on a disk. */
 export const VOTES: readonly HandMadeCase[] = [

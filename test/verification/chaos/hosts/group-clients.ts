@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ReplicaHost, ReplicatedMap } from '../../../../src/replica/index.js';
-import { nowUs } from '../../processes/clock.js';
-import type { HistoryFile } from '../history-file.js';
-import { drawOperation, type Operation, operateOnRegister } from '../map-clients.js';
-import { codeOf } from '../run-process.js';
-import { CREATED, churnedOf, nameOf } from './requests.js';
+import type { ReplicaHost, ReplicatedMap } from '../../../../src/replica/index.ts';
+import { nowUs } from '../../processes/clock.ts';
+import type { HistoryFile } from '../history-file.ts';
+import { drawOperation, type Operation, operateOnRegister } from '../map-clients.ts';
+import { codeOf } from '../run-process.ts';
+import { CREATED, churnedOf, nameOf } from './requests.ts';
 
 export type MapHost = ReplicaHost<ReplicatedMap<string>>;
 

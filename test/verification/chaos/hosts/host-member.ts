@@ -1,13 +1,13 @@
 // A ReplicaHost with some clients, in a process of its own.
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ReplicaHost } from '../../../../src/replica/index.js';
-import { nowUs } from '../../processes/clock.js';
-import type { MemberAnswer } from '../member-life.js';
-import { type HostMemberSettings, joinTargets } from '../member-settings.js';
-import { codeOf, runProcess } from '../run-process.js';
-import { GroupClients, type MapHost } from './group-clients.js';
-import { CREATED, type HostRequest, nameOf } from './requests.js';
+import { ReplicaHost } from '../../../../src/replica/index.ts';
+import { nowUs } from '../../processes/clock.ts';
+import type { MemberAnswer } from '../member-life.ts';
+import { type HostMemberSettings, joinTargets } from '../member-settings.ts';
+import { codeOf, runProcess } from '../run-process.ts';
+import { GroupClients, type MapHost } from './group-clients.ts';
+import { CREATED, type HostRequest, nameOf } from './requests.ts';
 
 /** How many groups an operator's request works on at a time. */
 const AT_ONCE = 64;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ChaosProcess } from '../chaos-process.js';
+import { ChaosProcess } from '../chaos-process.ts';
 
 // More groups than a host starts at once, which is 16 at first. Two are removed, and only one is created again at once.
 test('three hosts keep 20 groups through removal, refill, move, restore, kills, a pause, a lost disk and a replaced host', async () => {

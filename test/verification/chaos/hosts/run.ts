@@ -2,11 +2,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nowUs } from '../../processes/clock.js';
-import { EXIT, exitCodeOf } from '../summary.js';
-import { FOUNDERS, HostCluster, type HostClusterOptions, SPARE, Stuck } from './host-cluster.js';
-import { churnedOf } from './requests.js';
-import { type HostsVerdict, judgeHosts, type PlayedStep } from './verdict.js';
+import { nowUs } from '../../processes/clock.ts';
+import { EXIT, exitCodeOf } from '../summary.ts';
+import { FOUNDERS, HostCluster, type HostClusterOptions, SPARE, Stuck } from './host-cluster.ts';
+import { churnedOf } from './requests.ts';
+import { type HostsVerdict, judgeHosts, type PlayedStep } from './verdict.ts';
 
 /** The time for which the clients work undisturbed at the end of each step. */
 const CALM_MS = 300;

@@ -1,7 +1,7 @@
-import { checkRegisters, type RegisterOperation } from '../../../../src/testing/index.js';
-import { operationsIn } from '../../processes/replicas/client-entries.js';
-import type { RecordedLife } from '../record.js';
-import { shardLeaderships, shardViolations } from '../shard-check.js';
+import { checkRegisters, type RegisterOperation } from '../../../../src/testing/index.ts';
+import { operationsIn } from '../../processes/replicas/client-entries.ts';
+import type { RecordedLife } from '../record.ts';
+import { shardLeaderships, shardViolations } from '../shard-check.ts';
 
 export interface TimeSpan {
   readonly fromUs: number;

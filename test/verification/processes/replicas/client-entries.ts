@@ -1,4 +1,4 @@
-import type { RegisterOperation } from '../../../../src/testing/index.js';
+import type { RegisterOperation } from '../../../../src/testing/index.ts';
 
 /** Something that a client of a replicated map has done, with the time by the clock that all processes share. */
 export type ClientEntry = { readonly atUs: number; readonly number: number } & (

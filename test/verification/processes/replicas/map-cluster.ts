@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Subprocess } from '../../../../scripts/harness/subprocess.mjs';
-import type { RegisterOperation } from '../../../../src/testing/index.js';
-import { entryPointsDir } from '../../../support/compiled.js';
-import { type ClientEntry, operationsIn } from './client-entries.js';
+import type { RegisterOperation } from '../../../../src/testing/index.ts';
+import { DIST } from '../../../support/built.ts';
+import { type ClientEntry, operationsIn } from './client-entries.ts';
 
 /** Something that a member has said, with the time by the clock that all processes share, in microseconds. */
 type MapLine =
@@ -64,17 +64,17 @@ export class MapCluster implements AsyncDisposable {
   readonly members: MapMember[] = [];
   readonly #home: string;
   readonly #servers: string;
-  readonly #sourceDir: string;
+  readonly #dist: string;
 
-  private constructor(home: string, servers: string, sourceDir: string) {
+  private constructor(home: string, servers: string, dist: string) {
     this.#home = home;
     this.#servers = servers;
-    this.#sourceDir = sourceDir;
+    this.#dist = dist;
   }
 
   static async start(servers: string): Promise<MapCluster> {
     const home = await mkdtemp(join(tmpdir(), 'graft-map-'));
-    const cluster = new MapCluster(home, servers, await entryPointsDir());
+    const cluster = new MapCluster(home, servers, DIST);
     for (const id of ['a', 'b', 'c']) cluster.start(id);
     return cluster;
   }
@@ -82,7 +82,7 @@ export class MapCluster implements AsyncDisposable {
   start(id: string): MapMember {
     const cluster = { name: 'owners', voters: ['a', 'b', 'c'] };
     const options = { cluster, id, initialClusterState: 'new', directory: join(this.#home, id) };
-    const member = new MapMember(id, { sourceDir: this.#sourceDir, servers: this.#servers, clients: 3, options });
+    const member = new MapMember(id, { dist: this.#dist, servers: this.#servers, clients: 3, options });
     this.members.push(member);
     member.send(PAUSE_MS.lightLoad);
     return member;

@@ -5,9 +5,9 @@ import { writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 
-const { sourceDir, servers, clients, options } = JSON.parse(process.argv[2]);
-const { ReplicatedMap } = await import(`${sourceDir}/replica/index.js`);
-const { NatsRpcDriver } = await import(`${sourceDir}/transport/nats/index.js`);
+const { dist, servers, clients, options } = JSON.parse(process.argv[2]);
+const { ReplicatedMap } = await import(`${dist}/replica/index.js`);
+const { NatsRpcDriver } = await import(`${dist}/transport/nats/index.js`);
 
 function say(line) {
   // Synchronous: what was said before a SIGKILL has been said.

@@ -1,12 +1,12 @@
-import type { Rng } from '../../../../src/base/random.js';
+import type { Rng } from '../../../../src/base/random.ts';
 import type {
   BucketContext,
   BucketDriver,
   BucketEntry,
   BucketReply,
-} from '../../../../src/pool/buckets/bucket-driver.js';
-import type { Clock } from '../../../../src/runtime/clock.js';
-import type { NodeClock } from '../../../../src/testing/clock/node-clock.js';
+} from '../../../../src/pool/buckets/bucket-driver.ts';
+import type { Clock } from '../../../../src/runtime/clock.ts';
+import type { NodeClock } from '../../../../src/testing/clock/node-clock.ts';
 
 /** One direction of a connection: it delays messages and keeps their order, as TCP does. */
 export class Pipe {

@@ -1,12 +1,12 @@
 // A service with slow and failing work is scaled, deployed and crashed. After each step its shards must be balanced in
 // time, with few moves and short gaps, and then stay where they are (rules P12 and J9, fair share). The network has
 // delays but no faults: the other scenarios check safety under those.
-import { type Note, noted } from '../../../../src/testing/engine/coverage.js';
-import { InvariantViolation, Monitor, type Observers } from '../../../../src/testing/engine/monitor.js';
-import { describeCommonEvent } from '../../../../src/testing/engine/report.js';
-import type { Scenario } from '../../../../src/testing/engine/runner.js';
-import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
-import { type Instance, Service, type ServicePlan } from './service.js';
+import { type Note, noted } from '../../../../src/testing/engine/coverage.ts';
+import { InvariantViolation, Monitor, type Observers } from '../../../../src/testing/engine/monitor.ts';
+import { describeCommonEvent } from '../../../../src/testing/engine/report.ts';
+import type { Scenario } from '../../../../src/testing/engine/runner.ts';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.ts';
+import { type Instance, Service, type ServicePlan } from './service.ts';
 
 const STEPS = ['scaleOut', 'scaleIn', 'crash', 'rollingDeploy', 'sickInstance', 'moreShards'] as const;
 const GROUP_STEPS = ['scaleOut', 'scaleIn', 'crash', 'rollingDeploy', 'sickInstance', 'drain', 'someGroups'] as const;

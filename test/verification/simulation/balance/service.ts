@@ -1,12 +1,12 @@
 import { once } from 'node:events';
-import type { Rng } from '../../../../src/base/random.js';
-import { MemoryJournal, Pool, type ShardLeadership, Voter } from '../../../../src/pool/index.js';
-import { NodeClock } from '../../../../src/testing/clock/node-clock.js';
-import { SimulatedClock } from '../../../../src/testing/clock/simulated-clock.js';
-import { MemoryNetwork } from '../../../../src/testing/network/memory-network.js';
-import { MockRpcDriver } from '../../../../src/testing/network/mock-rpc-driver.js';
-import { derivedRng } from '../../../../src/testing/random.js';
-import { MemoryBucket, Pipe } from './memory-bucket.js';
+import type { Rng } from '../../../../src/base/random.ts';
+import { MemoryJournal, Pool, type ShardLeadership, Voter } from '../../../../src/pool/index.ts';
+import { NodeClock } from '../../../../src/testing/clock/node-clock.ts';
+import { SimulatedClock } from '../../../../src/testing/clock/simulated-clock.ts';
+import { MemoryNetwork } from '../../../../src/testing/network/memory-network.ts';
+import { MockRpcDriver } from '../../../../src/testing/network/mock-rpc-driver.ts';
+import { derivedRng } from '../../../../src/testing/random.ts';
+import { MemoryBucket, Pipe } from './memory-bucket.ts';
 
 /** The exports of `graft-election/pool` that a service uses, from this code or from a release. */
 export interface PoolLibrary {

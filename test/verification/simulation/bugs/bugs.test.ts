@@ -1,23 +1,23 @@
 // The table of mutants: each is a subclass of what it replaces, and names invariants that there are.
 import { expect, test } from 'vitest';
-import * as elector from '../../../../src/election/core/elector.js';
-import * as writer from '../../../../src/election/node/log-writer.js';
-import * as view from '../../../../src/election/node/status.js';
-import { MemberRules } from '../../../../src/pool/core/member/member-rules.js';
-import { VoterRules } from '../../../../src/pool/core/voter/voter-rules.js';
-import * as loop from '../../../../src/runtime/step-loop.js';
-import { GroupCommit } from '../../../../src/storage/wal/group-commit.js';
-import { drawPlan } from '../../../../src/testing/nodes/draw-plan.js';
-import { everyInvariant } from '../../../../src/testing/nodes/invariants/index.js';
-import { everyPoolInvariant } from '../../../../src/testing/pools/invariants.js';
-import { calmPoolPlan } from '../../../../src/testing/pools/plan.js';
-import * as electors from '../../../election/core/mutants/without.js';
-import * as grants from '../../../election/core/mutants/without-grants.js';
-import * as pools from '../../../pool/core/mutants/without.js';
-import { BUGS } from './bugs.js';
-import * as nodes from './nodes.js';
-import { POOL_BUGS } from './pool-bugs.js';
-import * as poolParts from './pool-parts.js';
+import * as elector from '../../../../src/election/core/elector.ts';
+import * as writer from '../../../../src/election/node/log-writer.ts';
+import * as view from '../../../../src/election/node/status.ts';
+import { MemberRules } from '../../../../src/pool/core/member/member-rules.ts';
+import { VoterRules } from '../../../../src/pool/core/voter/voter-rules.ts';
+import * as loop from '../../../../src/runtime/step-loop.ts';
+import { GroupCommit } from '../../../../src/storage/wal/group-commit.ts';
+import { drawPlan } from '../../../../src/testing/nodes/draw-plan.ts';
+import { everyInvariant } from '../../../../src/testing/nodes/invariants/index.ts';
+import { everyPoolInvariant } from '../../../../src/testing/pools/invariants.ts';
+import { calmPoolPlan } from '../../../../src/testing/pools/plan.ts';
+import * as electors from '../../../election/core/mutants/without.ts';
+import * as grants from '../../../election/core/mutants/without-grants.ts';
+import * as pools from '../../../pool/core/mutants/without.ts';
+import { BUGS } from './bugs.ts';
+import * as nodes from './nodes.ts';
+import { POOL_BUGS } from './pool-bugs.ts';
+import * as poolParts from './pool-parts.ts';
 
 /** The modules that bugs name. */
 const MODULES: Readonly<Record<string, Readonly<Record<string, object>>>> = {

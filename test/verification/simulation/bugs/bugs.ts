@@ -1,4 +1,4 @@
-import { hasUnequalTimings } from '../unequal-timings/plan.js';
+import { hasUnequalTimings } from '../unequal-timings/plan.ts';
 
 /**
  * Names the class of src that is replaced, and the class that replaces it. Modules are paths from the project's root,
@@ -31,6 +31,13 @@ export interface SoughtBug extends Omit<Bug, 'firstSeed'> {
   readonly isSoughtIn?: (seed: number) => boolean;
   /** A seed that has caught it, and is tried first. Update it from the output of `--bugs` when the search gets slow. */
   readonly likelySeed?: number;
+}
+
+/** The environment in which a process of Node.js, and its children, load a mutant in the place of the real class. */
+export function environmentWith({ replaces, by }: SoughtBug): NodeJS.ProcessEnv {
+  const hooks = new URL('insert-bug.ts', import.meta.url);
+  hooks.searchParams.set('bug', JSON.stringify({ replaces, by }));
+  return { ...process.env, NODE_OPTIONS: `--import=${hooks} ${process.env['NODE_OPTIONS'] ?? ''}` };
 }
 
 type Caught = Pick<Bug, 'breaks' | 'firstSeed' | 'withinSeeds'>;

@@ -1,9 +1,9 @@
-import type { Instant } from '../../../../src/base/instants.js';
-import type { Elector } from '../../../../src/election/core/elector.js';
-import { LogWriter, type LogWriterDeps } from '../../../../src/election/node/log-writer.js';
-import { StatusView } from '../../../../src/election/node/status.js';
-import type { Clock } from '../../../../src/runtime/clock.js';
-import { type StepHandler, StepLoop } from '../../../../src/runtime/step-loop.js';
+import type { Instant } from '../../../../src/base/instants.ts';
+import type { Elector } from '../../../../src/election/core/elector.ts';
+import { LogWriter, type LogWriterDeps } from '../../../../src/election/node/log-writer.ts';
+import { StatusView } from '../../../../src/election/node/status.ts';
+import type { Clock } from '../../../../src/runtime/clock.ts';
+import { type StepHandler, StepLoop } from '../../../../src/runtime/step-loop.ts';
 
 // Parts of a node with one duty left undone each. Everything else is the real thing.
 

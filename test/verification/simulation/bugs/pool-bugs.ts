@@ -1,5 +1,5 @@
-import { PROGRESS } from '../unwell/phase.js';
-import type { Bug, ClassAt, SoughtBug } from './bugs.js';
+import { PROGRESS } from '../unwell/phase.ts';
+import type { Bug, ClassAt, SoughtBug } from './bugs.ts';
 
 type Caught = Pick<Bug, 'breaks' | 'firstSeed' | 'withinSeeds'>;
 

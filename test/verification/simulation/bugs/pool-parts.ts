@@ -1,7 +1,7 @@
-import { GroupLedger } from '../../../../src/pool/core/balance/group-ledger.js';
-import { Fitness } from '../../../../src/pool/core/fitness.js';
-import { Elections } from '../../../../src/pool/core/voter/elections.js';
-import { GroupCommit, type GroupCommitDeps } from '../../../../src/storage/wal/group-commit.js';
+import { GroupLedger } from '../../../../src/pool/core/balance/group-ledger.ts';
+import { Fitness } from '../../../../src/pool/core/fitness.ts';
+import { Elections } from '../../../../src/pool/core/voter/elections.ts';
+import { GroupCommit, type GroupCommitDeps } from '../../../../src/storage/wal/group-commit.ts';
 
 // Parts of a voter or member. Each leaves one duty undone, and is otherwise the real thing.
 

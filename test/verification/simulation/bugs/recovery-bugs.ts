@@ -1,6 +1,6 @@
-import { hasManyShards } from '../unwell/pools.js';
-import { RECOVERY } from '../unwell/recovery.js';
-import type { SoughtBug } from './bugs.js';
+import { hasManyShards } from '../unwell/pools.ts';
+import { RECOVERY } from '../unwell/recovery.ts';
+import type { SoughtBug } from './bugs.ts';
 
 const breaks = [RECOVERY.name] as const;
 

@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { SCENARIOS, type ScenarioName } from './scenarios.js';
+import { SCENARIOS, type ScenarioName } from './scenarios.ts';
 
 /** The arguments of `npm run simulate`. */
 export type Command = { readonly worlds: ScenarioName } & (

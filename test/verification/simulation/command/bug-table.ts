@@ -1,17 +1,14 @@
-import { BUGS, type SoughtBug } from '../bugs/bugs.js';
-import { POOL_BUGS, UNWELL_POOL_BUGS } from '../bugs/pool-bugs.js';
-import { RECOVERY_BUGS } from '../bugs/recovery-bugs.js';
-import { HOST_BUGS } from '../host-bugs/host-bugs.js';
-import { LIFETIME_BUGS } from '../replica-bugs/lifetime-bugs.js';
-import { MAP_BUGS } from '../replica-bugs/map-bugs.js';
-import { REPLICA_BUGS } from '../replica-bugs/replica-bugs.js';
-import { type Command, EXIT, UsageError } from './arguments.js';
-import type { ScenarioName } from './scenarios.js';
-import { type SweepOptions, sweep } from './sweep.js';
-import type { Failure } from './tally.js';
-
-/** Finds the simulator that was compiled with a mutant. */
-export type BugHomes = (bug: SoughtBug) => string;
+import { BUGS, type SoughtBug } from '../bugs/bugs.ts';
+import { POOL_BUGS, UNWELL_POOL_BUGS } from '../bugs/pool-bugs.ts';
+import { RECOVERY_BUGS } from '../bugs/recovery-bugs.ts';
+import { HOST_BUGS } from '../host-bugs/host-bugs.ts';
+import { LIFETIME_BUGS } from '../replica-bugs/lifetime-bugs.ts';
+import { MAP_BUGS } from '../replica-bugs/map-bugs.ts';
+import { REPLICA_BUGS } from '../replica-bugs/replica-bugs.ts';
+import { type Command, EXIT, UsageError } from './arguments.ts';
+import type { ScenarioName } from './scenarios.ts';
+import { type SweepOptions, sweep } from './sweep.ts';
+import type { Failure } from './tally.ts';
 
 /** So many seeds are tried where the bug does not say within how many it is caught. */
 const MAX_SEEDS = 20_000;
@@ -37,7 +34,7 @@ interface Row {
 /** Tries every mutant, or one, and prints the table of bug and seeds to catch. @returns the exit code. */
 export async function bugTable(
   { worlds, only, workers }: Extract<Command, { kind: 'bugs' }>,
-  { print, bugHomes }: { readonly print: (text: string) => void; readonly bugHomes: BugHomes },
+  print: (text: string) => void,
 ): Promise<number> {
   const all = MUTANTS[worlds];
   if (all === undefined)
@@ -51,19 +48,19 @@ export async function bugTable(
   print(line(head.map((name) => '-'.repeat(name.length))));
   let isMissed = false;
   for (const bug of bugs) {
-    const row = await tried(bug, { kind: worlds, workers, home: bugHomes(bug) });
+    const row = await tried(bug, { kind: worlds, workers });
     isMissed ||= row.caught === undefined;
     print(rowOf(row));
   }
   return isMissed ? EXIT.missed : EXIT.passed;
 }
 
-async function tried(bug: SoughtBug, how: Pick<SweepOptions, 'kind' | 'workers' | 'home'>): Promise<Row> {
+async function tried(bug: SoughtBug, how: Pick<SweepOptions, 'kind' | 'workers'>): Promise<Row> {
   const count = bug.withinSeeds > 0 ? bug.withinSeeds : MAX_SEEDS;
   const counts = ({ invariant }: Failure): boolean => bug.breaks.length === 0 || bug.breaks.includes(invariant);
   const onProgress = ({ failures }: { readonly failures: readonly Failure[] }): boolean => failures.some(counts);
   const search = async (seeds: number): Promise<Row> => {
-    const { failures, worlds } = await sweep({ ...how, ranges: rangesOf(bug, seeds), onProgress });
+    const { failures, worlds } = await sweep({ ...how, bug, ranges: rangesOf(bug, seeds), onProgress });
     const [caught] = failures.filter(counts).sort((one, other) => one.seed - other.seed);
     return { bug, caught, tried: worlds };
   };

@@ -1,36 +1,31 @@
 /** The command line of the simulator: what it prints, how it ends, and how a failure is shrunk to what matters. */
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { compiledSimulation, withBug } from '../../../../scripts/simulate/compile.mjs';
-import { BUGS } from '../bugs/bugs.js';
-import { EXIT } from './arguments.js';
-import type { main } from './cli.js';
+import { Subprocess } from '../../../../scripts/harness/subprocess.mjs';
+import { BUGS, environmentWith } from '../bugs/bugs.ts';
+import { EXIT } from './arguments.ts';
 
 interface Ended {
   readonly code: number;
   readonly output: string;
 }
 
-/** The command line of a build: the sound one, or one with a mutant in it. */
-async function simulate(args: string, home = sound): Promise<Ended> {
-  const lines: string[] = [];
-  const command: { readonly main: typeof main } = await import(`${home}/test/verification/simulation/command/cli.js`);
-  const code = await command.main(args.split(' ').filter(Boolean), {
-    print: (text) => void lines.push(text),
-    home,
-    bugHomes: (bug) => withBug(sound, bug),
-  });
-  return { code, output: lines.join('\n') };
+const SCRIPT = join(import.meta.dirname, '../../../../scripts/simulate.mjs');
+
+/** @param env may insert a mutant. */
+async function simulate(args: string, env = process.env): Promise<Ended> {
+  await using command = new Subprocess(process.execPath, [SCRIPT, ...args.split(' ').filter(Boolean)], { env });
+  return { code: await command.ended, output: command.stdout.trimEnd() };
 }
 
 const bug = BUGS.find(({ name }) => name === 'no wait after restart') ?? BUGS[0];
-const sound = compiledSimulation();
-let buggy = '';
+let buggy: NodeJS.ProcessEnv;
 let failing: number;
 
 beforeAll(async () => {
   process.env['GRAFT_COMMIT'] = 'c0ffee12';
   if (bug === undefined) throw new Error('there is no bug to try');
-  buggy = withBug(sound, bug);
+  buggy = environmentWith(bug);
   const { output } = await simulate(`--bug ${bug.by.className} --workers 2`);
   failing = Number(/\| (\d+) +\|[^|]*\|$/m.exec(output)?.[1]);
 }, 300_000);

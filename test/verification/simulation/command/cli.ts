@@ -1,12 +1,12 @@
-import { describeItems, describeRun } from '../../../../src/testing/engine/report.js';
-import { shrinkRun } from '../../../../src/testing/engine/runner.js';
-import { commitId } from '../../../support/commit.js';
-import { type Command, EXIT, parseCommand, UsageError } from './arguments.js';
-import { type BugHomes, bugTable } from './bug-table.js';
-import { COMMAND, SCENARIOS, type ScenarioName } from './scenarios.js';
-import { ciSeeds } from './seeds.js';
-import { type SweepOptions, sweep } from './sweep.js';
-import { neverHappened, progressLine, summary, type Tally } from './tally.js';
+import { describeItems, describeRun } from '../../../../src/testing/engine/report.ts';
+import { shrinkRun } from '../../../../src/testing/engine/runner.ts';
+import { commitId } from '../../../support/commit.ts';
+import { type Command, EXIT, parseCommand, UsageError } from './arguments.ts';
+import { bugTable } from './bug-table.ts';
+import { COMMAND, SCENARIOS, type ScenarioName } from './scenarios.ts';
+import { ciSeeds } from './seeds.ts';
+import { type SweepOptions, sweep } from './sweep.ts';
+import { neverHappened, progressLine, summary, type Tally } from './tally.ts';
 
 const HELP = `${COMMAND} --seeds 10000        runs the seeds 1 to 10000; --from N starts at another one
 ${COMMAND} --seed N             runs one seed; --trace prints every event, --until STEP stops early,
@@ -43,18 +43,12 @@ const MAX_PRINTED = 3;
 const COMPARED_SEEDS = 20;
 const PROGRESS_EVERY_MS = 2_000;
 
-export interface CommandDeps {
-  readonly print: (text: string) => void;
-  /** The folder with the compiled simulator, and those with mutants in it. */
-  readonly home: string;
-  readonly bugHomes: BugHomes;
-}
+type Print = (text: string) => void;
 
 /** Runs a command line. @returns the exit code. */
-export async function main(args: readonly string[], deps: CommandDeps): Promise<number> {
-  const { print } = deps;
+export async function main(args: readonly string[], print: Print): Promise<number> {
   try {
-    return await dispatch(parseCommand(args), deps);
+    return await dispatch(parseCommand(args), print);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     print(`${error.message}\n\n${HELP}`);
@@ -62,21 +56,21 @@ export async function main(args: readonly string[], deps: CommandDeps): Promise<
   }
 }
 
-async function dispatch(command: Command, deps: CommandDeps): Promise<number> {
+async function dispatch(command: Command, print: Print): Promise<number> {
   switch (command.kind) {
     case 'help':
-      deps.print(HELP);
+      print(HELP);
       return EXIT.usage;
     case 'one':
-      return await runOne(command, deps);
+      return await runOne(command, print);
     case 'sweep':
-      return await runMany({ ranges: [{ from: command.from, count: command.seeds }] }, command, deps);
+      return await runMany({ ranges: [{ from: command.from, count: command.seeds }] }, command, print);
     case 'ci': {
       const { ciSeeds: ranges = ciSeeds(commitId()), comparedSeeds = COMPARED_SEEDS } = SCENARIOS[command.worlds];
-      return await runMany({ ranges, comparedSeeds }, command, deps);
+      return await runMany({ ranges, comparedSeeds }, command, print);
     }
     case 'bugs':
-      return await bugTable(command, deps);
+      return await bugTable(command, print);
     default:
       return command satisfies never;
   }
@@ -84,7 +78,7 @@ async function dispatch(command: Command, deps: CommandDeps): Promise<number> {
 
 async function runOne(
   { worlds, seed, keep, until, trace, shrink: isToShrink }: Extract<Command, { kind: 'one' }>,
-  { print }: CommandDeps,
+  print: Print,
 ): Promise<number> {
   const part = { keep, untilStep: until };
   if (isToShrink) return await printShrunk(worlds, seed, part, print);
@@ -105,7 +99,7 @@ async function runOne(
 async function runMany(
   { ranges, comparedSeeds = 0 }: Pick<SweepOptions, 'ranges' | 'comparedSeeds'>,
   { worlds, workers }: Pick<Extract<Command, { kind: 'sweep' }>, 'worlds' | 'workers'>,
-  { print, home }: CommandDeps,
+  print: Print,
 ): Promise<number> {
   const seeds = ranges.reduce((sum, { count }) => sum + count, 0);
   const named = ranges.map(({ from, count }) => `${from} to ${from + count - 1}`).join(' and ');
@@ -124,17 +118,13 @@ async function runMany(
     }
     return false;
   };
-  const tally = await sweep({ kind: worlds, ranges, comparedSeeds, workers, home, onProgress });
+  const tally = await sweep({ kind: worlds, ranges, comparedSeeds, workers, onProgress });
   print(summary(tally, performance.now() - startMs));
   return await conclude(tally, print, worlds);
 }
 
 /** Prints the failures of the most severe kind. @returns the exit code. */
-export async function conclude(
-  tally: Tally,
-  print: (text: string) => void,
-  kind: ScenarioName = 'nodes',
-): Promise<number> {
+export async function conclude(tally: Tally, print: Print, kind: ScenarioName = 'nodes'): Promise<number> {
   const { failures, worlds } = tally;
   const worst = (['safety', 'crash', 'liveness'] as const).find((verdict) =>
     failures.some((failure) => failure.verdict === verdict),
@@ -156,7 +146,7 @@ async function printShrunk(
   worlds: ScenarioName,
   seed: number,
   part: { readonly keep?: readonly number[] | undefined; readonly untilStep?: number | undefined },
-  print: (text: string) => void,
+  print: Print,
 ): Promise<number> {
   const { run, loadFormat, command } = SCENARIOS[worlds];
   const format = await loadFormat();
@@ -170,7 +160,7 @@ async function printShrunk(
 }
 
 /** Checks determinism: two runs of a seed must have the same trace, byte for byte. */
-function compareRuns({ repeats }: Tally, print: (text: string) => void): number {
+function compareRuns({ repeats }: Tally, print: Print): number {
   for (const { seed, digests } of repeats) {
     const [one, other] = digests;
     if (one === other) continue;

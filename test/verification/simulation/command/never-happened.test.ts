@@ -1,10 +1,10 @@
 /** A run that was idle where it matters fails: --ci for what is common, a long one for the rest too. */
 import { describe, expect, test } from 'vitest';
-import { NODE_COVERAGE } from '../conditions/node-coverage.js';
-import { EXIT } from './arguments.js';
-import { conclude } from './cli.js';
-import { ciSeeds } from './seeds.js';
-import { EMPTY_TALLY } from './tally.js';
+import { NODE_COVERAGE } from '../conditions/node-coverage.ts';
+import { EXIT } from './arguments.ts';
+import { conclude } from './cli.ts';
+import { ciSeeds } from './seeds.ts';
+import { EMPTY_TALLY } from './tally.ts';
 
 const NAMES = NODE_COVERAGE.map(({ name }) => name);
 const RARE = 'a vote is given again after a restart';

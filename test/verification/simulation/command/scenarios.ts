@@ -1,13 +1,13 @@
-import type { Occurrence } from '../../../../src/testing/engine/monitor.js';
-import type { PlanFormat } from '../../../../src/testing/engine/report.js';
+import type { Occurrence } from '../../../../src/testing/engine/monitor.ts';
+import type { PlanFormat } from '../../../../src/testing/engine/report.ts';
 import {
   type RunReport,
   runScenario,
   type Scenario,
   type ScenarioOptions,
   type ScheduledPlan,
-} from '../../../../src/testing/engine/runner.js';
-import { CoverageCounter } from '../conditions/coverage-counter.js';
+} from '../../../../src/testing/engine/runner.ts';
+import { CoverageCounter } from '../conditions/coverage-counter.ts';
 
 type CommandPlan = ScheduledPlan & { readonly harm?: string };
 
@@ -50,33 +50,33 @@ function entry<Plan extends ScheduledPlan, Event extends Occurrence, View extend
 }
 
 // A scenario is imported on first use. Importing all of them would take a mutant's worker longer than running its seed.
-const nodes = async () => (await import('../unequal-timings/nodes.js')).NODE_SCENARIO;
-const pools = async () => (await import('../pools/scenario.js')).POOL_SCENARIO;
-const replicas = async () => (await import('../replicas/scenario.js')).MAP_SCENARIO;
-const unwellReplicas = async () => (await import('../unwell/replicas.js')).UNWELL_REPLICAS;
-const operator = async () => (await import('../replicas/operator/scenario.js')).OPERATOR_SCENARIO;
-const hosts = async () => (await import('../hosts/scenario.js')).HOST_SCENARIO;
-const unwellHosts = async () => (await import('../unwell/hosts.js')).UNWELL_HOSTS;
-const hostOperator = async () => (await import('../hosts/operator/scenario.js')).HOST_OPERATOR_SCENARIO;
-const placement = async () => (await import('../hosts/placement/scenario.js')).PLACEMENT_SCENARIO;
-const manyHosts = async () => (await import('../hosts/placement/scenario.js')).LARGE_SCENARIO;
-const balance = async () => (await import('../balance/scenario.js')).BALANCE_SCENARIO;
-const lifetimes = async () => (await import('../lifetimes/scenario.js')).LIFETIME_SCENARIO;
-const jetStream = async () => (await import('../cores/scenarios.js')).JETSTREAM_SCENARIO;
-const postgres = async () => (await import('../cores/scenarios.js')).POSTGRES_SCENARIO;
-const electionCore = async () => (await import('../cores/scenarios.js')).ELECTION_CORE_SCENARIO;
-const poolCore = async () => (await import('../cores/scenarios.js')).POOL_CORE_SCENARIO;
-const unwellNodes = async () => (await import('../unwell/nodes.js')).UNWELL_NODES;
-const unwellPools = async () => (await import('../unwell/pools.js')).UNWELL_POOLS;
-const unwellJetStream = async () => (await import('../unwell/jetstream.js')).UNWELL_JETSTREAM;
-const slowNodes = async () => (await import('../unwell/nodes.js')).SLOW_NODES;
-const slowPools = async () => (await import('../unwell/pools.js')).SLOW_POOLS;
-const slowReplicas = async () => (await import('../unwell/replicas.js')).SLOW_REPLICAS;
-const slowHosts = async () => (await import('../unwell/hosts.js')).SLOW_HOSTS;
-const recoveringNodes = async () => (await import('../unwell/nodes.js')).RECOVERING_NODES;
-const recoveringPools = async () => (await import('../unwell/pools.js')).RECOVERING_POOLS;
-const recoveringReplicas = async () => (await import('../unwell/replicas.js')).RECOVERING_REPLICAS;
-const recoveringHosts = async () => (await import('../unwell/hosts.js')).RECOVERING_HOSTS;
+const nodes = async () => (await import('../unequal-timings/nodes.ts')).NODE_SCENARIO;
+const pools = async () => (await import('../pools/scenario.ts')).POOL_SCENARIO;
+const replicas = async () => (await import('../replicas/scenario.ts')).MAP_SCENARIO;
+const unwellReplicas = async () => (await import('../unwell/replicas.ts')).UNWELL_REPLICAS;
+const operator = async () => (await import('../replicas/operator/scenario.ts')).OPERATOR_SCENARIO;
+const hosts = async () => (await import('../hosts/scenario.ts')).HOST_SCENARIO;
+const unwellHosts = async () => (await import('../unwell/hosts.ts')).UNWELL_HOSTS;
+const hostOperator = async () => (await import('../hosts/operator/scenario.ts')).HOST_OPERATOR_SCENARIO;
+const placement = async () => (await import('../hosts/placement/scenario.ts')).PLACEMENT_SCENARIO;
+const manyHosts = async () => (await import('../hosts/placement/scenario.ts')).LARGE_SCENARIO;
+const balance = async () => (await import('../balance/scenario.ts')).BALANCE_SCENARIO;
+const lifetimes = async () => (await import('../lifetimes/scenario.ts')).LIFETIME_SCENARIO;
+const jetStream = async () => (await import('../cores/scenarios.ts')).JETSTREAM_SCENARIO;
+const postgres = async () => (await import('../cores/scenarios.ts')).POSTGRES_SCENARIO;
+const electionCore = async () => (await import('../cores/scenarios.ts')).ELECTION_CORE_SCENARIO;
+const poolCore = async () => (await import('../cores/scenarios.ts')).POOL_CORE_SCENARIO;
+const unwellNodes = async () => (await import('../unwell/nodes.ts')).UNWELL_NODES;
+const unwellPools = async () => (await import('../unwell/pools.ts')).UNWELL_POOLS;
+const unwellJetStream = async () => (await import('../unwell/jetstream.ts')).UNWELL_JETSTREAM;
+const slowNodes = async () => (await import('../unwell/nodes.ts')).SLOW_NODES;
+const slowPools = async () => (await import('../unwell/pools.ts')).SLOW_POOLS;
+const slowReplicas = async () => (await import('../unwell/replicas.ts')).SLOW_REPLICAS;
+const slowHosts = async () => (await import('../unwell/hosts.ts')).SLOW_HOSTS;
+const recoveringNodes = async () => (await import('../unwell/nodes.ts')).RECOVERING_NODES;
+const recoveringPools = async () => (await import('../unwell/pools.ts')).RECOVERING_POOLS;
+const recoveringReplicas = async () => (await import('../unwell/replicas.ts')).RECOVERING_REPLICAS;
+const recoveringHosts = async () => (await import('../unwell/hosts.ts')).RECOVERING_HOSTS;
 
 export const SCENARIOS = {
   nodes: entry('', nodes, 50),

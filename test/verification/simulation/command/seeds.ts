@@ -1,4 +1,4 @@
-import { MANY_WORLDS } from './tally.js';
+import { MANY_WORLDS } from './tally.ts';
 
 /** The seeds that `--ci` runs: always the same ones, and `OF_COMMIT` more that the commit decides. */
 const FIXED = { from: 1, count: MANY_WORLDS };

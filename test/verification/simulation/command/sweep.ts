@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 import { Subprocess } from '../../../../scripts/harness/subprocess.mjs';
-import { SCENARIOS, type ScenarioName } from './scenarios.js';
-import { addTallies, EMPTY_TALLY, type Tally } from './tally.js';
-import type { Job } from './worker.js';
+import { environmentWith, type SoughtBug } from '../bugs/bugs.ts';
+import { SCENARIOS, type ScenarioName } from './scenarios.ts';
+import { addTallies, EMPTY_TALLY, type Tally } from './tally.ts';
+import type { Job } from './worker.ts';
 
 /** Settings of a {@link sweep}. */
 export interface SweepOptions {
@@ -14,8 +15,8 @@ export interface SweepOptions {
   readonly comparedSeeds?: number;
   /** The number of worker processes. */
   readonly workers: number;
-  /** The folder with the compiled simulator: with a mutant in it, perhaps. */
-  readonly home: string;
+  /** The mutant that the workers run with. Default: none. */
+  readonly bug?: SoughtBug;
   /** Called with everything so far, after each chunk. `true` ends the sweep. */
   readonly onProgress?: (tally: Tally) => boolean;
 }
@@ -37,12 +38,14 @@ const V8_SETTINGS = [
 
 /** Runs many seeds in several processes. @returns what came of them; rejects when a worker dies. */
 export async function sweep(options: SweepOptions): Promise<Tally> {
-  const { kind = 'nodes', ranges, comparedSeeds = 0, workers, home, onProgress = () => false } = options;
+  const { kind = 'nodes', ranges, comparedSeeds = 0, workers, bug, onProgress = () => false } = options;
   const jobs = chunksOf(kind, ranges, comparedSeeds);
   let tally = EMPTY_TALLY;
   let isOver = false;
   const work = async (): Promise<void> => {
-    const worker = Subprocess.fork([...V8_SETTINGS, join(home, 'test/verification/simulation/command/worker.js')]);
+    const worker = Subprocess.fork([...V8_SETTINGS, join(import.meta.dirname, 'worker.ts')], {
+      env: bug && environmentWith(bug),
+    });
     try {
       for (let job = jobs.shift(); job !== undefined && !isOver; job = jobs.shift()) {
         const part: Tally = await worker.ask(job);

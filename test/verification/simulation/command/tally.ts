@@ -1,6 +1,6 @@
-import { digestOf, type Verdict } from '../../../../src/testing/engine/runner.js';
-import { EXCUSES } from '../replicas/operator/invariants.js';
-import { SCENARIOS, type ScenarioName } from './scenarios.js';
+import { digestOf, type Verdict } from '../../../../src/testing/engine/runner.ts';
+import { EXCUSES } from '../replicas/operator/invariants.ts';
+import { SCENARIOS, type ScenarioName } from './scenarios.ts';
 
 /** The results of a range of seeds. It is plain data, since worker processes send it. */
 export interface Tally {

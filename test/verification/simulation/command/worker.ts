@@ -1,7 +1,7 @@
 // A worker process of `npm run simulate`: runs the seeds that it is sent, and answers with what came of them.
 
-import type { ScenarioName } from './scenarios.js';
-import { addTallies, EMPTY_TALLY, tallyOf, tallyOfRepeat } from './tally.js';
+import type { ScenarioName } from './scenarios.ts';
+import { addTallies, EMPTY_TALLY, tallyOf, tallyOfRepeat } from './tally.ts';
 
 /** An order to a worker process. */
 export interface Job {

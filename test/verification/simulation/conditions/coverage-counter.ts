@@ -1,5 +1,5 @@
-import type { CoverageCondition } from '../../../../src/testing/engine/coverage.js';
-import type { HearerOf, MessageKindOf, Occurrence } from '../../../../src/testing/engine/monitor.js';
+import type { CoverageCondition } from '../../../../src/testing/engine/coverage.ts';
+import type { HearerOf, MessageKindOf, Occurrence } from '../../../../src/testing/engine/monitor.ts';
 
 /** Counts a coverage condition in one world. A run adds up the counters of its worlds, and fails if a sum is 0. */
 export class CoverageCounter<Event extends Occurrence, World> implements HearerOf<Event, World> {

@@ -8,10 +8,10 @@ import {
   timeoutNow,
   voteRefusal,
   voteRequest,
-} from '../../../election/core/electors.js';
-import { HandMadeWorld, planOf } from '../../../testing/nodes/invariants/hand-made-world.js';
-import { CoverageCounter } from './coverage-counter.js';
-import { NODE_COVERAGE } from './node-coverage.js';
+} from '../../../election/core/electors.ts';
+import { HandMadeWorld, planOf } from '../../../testing/nodes/invariants/hand-made-world.ts';
+import { CoverageCounter } from './coverage-counter.ts';
+import { NODE_COVERAGE } from './node-coverage.ts';
 
 type Story = (world: HandMadeWorld) => unknown;
 

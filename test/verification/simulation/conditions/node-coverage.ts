@@ -1,7 +1,7 @@
-import type { VoteResponse } from '../../../../src/base/messages.js';
-import type { State } from '../../../../src/base/states.js';
-import type { CoverageCondition } from '../../../../src/testing/engine/coverage.js';
-import type { WorldEvent, WorldView } from '../../../../src/testing/nodes/events.js';
+import type { VoteResponse } from '../../../../src/base/messages.ts';
+import type { State } from '../../../../src/base/states.ts';
+import type { CoverageCondition } from '../../../../src/testing/engine/coverage.ts';
+import type { WorldEvent, WorldView } from '../../../../src/testing/nodes/events.ts';
 
 type Condition = CoverageCondition<WorldEvent, WorldView>;
 

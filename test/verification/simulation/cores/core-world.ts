@@ -4,19 +4,19 @@
 //
 // Faults are drawn while the world runs, so that they can aim at the current leader. There is no schedule to shrink.
 
-import { type Note, noted } from '../../../../src/testing/engine/coverage.js';
+import { type Note, noted } from '../../../../src/testing/engine/coverage.ts';
 import {
   type Breach,
   type InvariantLabel,
   InvariantViolation,
   Monitor,
   type Observers,
-} from '../../../../src/testing/engine/monitor.js';
-import { describeCommonEvent, describeRun, type PlanFormat } from '../../../../src/testing/engine/report.js';
-import { type Scenario, type ScheduledPlan, StepLimitReached } from '../../../../src/testing/engine/runner.js';
-import { seededRandom } from '../../../support/seeded-random.js';
-import { type Links, Weather } from './links.js';
-import { Timeline } from './timeline.js';
+} from '../../../../src/testing/engine/monitor.ts';
+import { describeCommonEvent, describeRun, type PlanFormat } from '../../../../src/testing/engine/report.ts';
+import { type Scenario, type ScheduledPlan, StepLimitReached } from '../../../../src/testing/engine/runner.ts';
+import { seededRandom } from '../../../support/seeded-random.ts';
+import { type Links, Weather } from './links.ts';
+import { Timeline } from './timeline.ts';
 
 type CoreEvent = Note | { readonly kind: 'step' };
 type CoreObservers = Observers<CoreEvent, { readonly nowMs: number }>;

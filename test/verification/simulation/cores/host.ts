@@ -1,5 +1,5 @@
-import type { Instant } from '../../../../src/base/instants.js';
-import type { Timeline } from './timeline.js';
+import type { Instant } from '../../../../src/base/instants.ts';
+import type { Timeline } from './timeline.ts';
 
 /** The number of messages that are kept while the process does not run. */
 const MAX_INBOX = 1000;

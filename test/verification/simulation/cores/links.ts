@@ -1,4 +1,4 @@
-import type { Timeline } from './timeline.js';
+import type { Timeline } from './timeline.ts';
 
 const LATEST_MS = 5_000;
 const REPEAT_RATE = 0.02;

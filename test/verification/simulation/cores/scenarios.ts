@@ -1,9 +1,9 @@
-import { ELECTOR_COVERAGE, World as ElectorWorld } from '../../../election/core/world/world.js';
-import { BUCKET_COVERAGE, BucketWorld } from '../../../pool/core/jetstream/world/bucket-world.js';
-import { POSTGRES_FAULTS } from '../../../pool/core/jetstream/world/faults.js';
-import { LEADERSHIP_COVERAGE } from '../../../pool/core/world/invariants.js';
-import { POOL_CORE_COVERAGE, PoolWorld } from '../../../pool/core/world/world.js';
-import { coreScenario } from './core-world.js';
+import { ELECTOR_COVERAGE, World as ElectorWorld } from '../../../election/core/world/world.ts';
+import { BUCKET_COVERAGE, BucketWorld } from '../../../pool/core/jetstream/world/bucket-world.ts';
+import { POSTGRES_FAULTS } from '../../../pool/core/jetstream/world/faults.ts';
+import { LEADERSHIP_COVERAGE } from '../../../pool/core/world/invariants.ts';
+import { POOL_CORE_COVERAGE, PoolWorld } from '../../../pool/core/world/world.ts';
+import { coreScenario } from './core-world.ts';
 
 export const JETSTREAM_SCENARIO = coreScenario((options) => new BucketWorld(options), BUCKET_COVERAGE);
 export const POSTGRES_SCENARIO = coreScenario(

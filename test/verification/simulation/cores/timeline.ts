@@ -1,4 +1,4 @@
-import { SimulatedClock } from '../../../../src/testing/clock/simulated-clock.js';
+import { SimulatedClock } from '../../../../src/testing/clock/simulated-clock.ts';
 
 /** The engine's clock for pure cores. They have no promises, so time can advance synchronously. */
 export class Timeline {

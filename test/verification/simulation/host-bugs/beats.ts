@@ -1,4 +1,4 @@
-import { Beats } from '../../../../src/host/core/covers/beats.js';
+import { Beats } from '../../../../src/host/core/covers/beats.ts';
 
 /** Without a part of rule G7: a sleeping leader assumes that every cover lasts as long as its own lease. */
 export class PresumesTheCoverDuration extends Beats {

@@ -1,6 +1,6 @@
-import { CatalogueMachine } from '../../../../src/host/catalogue/catalogue-machine.js';
-import type { CatalogueCommand, CatalogueResult } from '../../../../src/host/core/catalogue-records.js';
-import type { Entry } from '../../../../src/replica/state-machine.js';
+import { CatalogueMachine } from '../../../../src/host/catalogue/catalogue-machine.ts';
+import type { CatalogueCommand, CatalogueResult } from '../../../../src/host/core/catalogue-records.ts';
+import type { Entry } from '../../../../src/replica/state-machine.ts';
 
 /** Without the first term of rule G3: every group begins in term 1. */
 export class BeginsInTermOne extends CatalogueMachine {

@@ -1,6 +1,6 @@
-import type { Listing } from '../../../../src/host/core/catalogue-records.js';
-import { CopyRules } from '../../../../src/host/core/copy-rules.js';
-import { targetOf } from '../../../../src/host/core/target.js';
+import type { Listing } from '../../../../src/host/core/catalogue-records.ts';
+import { CopyRules } from '../../../../src/host/core/copy-rules.ts';
+import { targetOf } from '../../../../src/host/core/target.ts';
 
 /** Without the mark of rule G3: a copy that was deleted takes its seat again, and has forgotten its votes and entries. */
 export class IgnoresTheMark extends CopyRules {

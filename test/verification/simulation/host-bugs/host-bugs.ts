@@ -1,10 +1,10 @@
 // The mutants of whole hosts. Each file beside this one has the subclasses of one class. Rules that random worlds rarely
-// need have their mutants in test/host/mutants.test.ts.
+// need have their mutants in test/host/mutants.full.test.ts.
 
-import type { SoughtBug } from '../bugs/bugs.js';
-import type { HostInvariant } from '../hosts/invariants.js';
-import { drawHostPlan, type HostFault } from '../hosts/plan.js';
-import { hasUnequalTimings } from '../unequal-timings/plan.js';
+import type { SoughtBug } from '../bugs/bugs.ts';
+import type { HostInvariant } from '../hosts/invariants.ts';
+import { drawHostPlan, type HostFault } from '../hosts/plan.ts';
+import { hasUnequalTimings } from '../unequal-timings/plan.ts';
 
 const HERE = 'test/verification/simulation/host-bugs';
 

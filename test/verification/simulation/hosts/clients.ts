@@ -1,11 +1,11 @@
-import { GraftError } from '../../../../src/base/errors.js';
-import type { OpenOptions, ReplicaHost } from '../../../../src/replica/index.js';
-import { timePassed } from '../../../../src/runtime/timeouts.js';
-import { checkRegisters, type RegisterOperation } from '../../../../src/testing/index.js';
-import type { HostReports } from './invariants.js';
-import type { Handle, HostProcess } from './machine.js';
-import { NameWatch } from './name-watch.js';
-import type { GroupCall, HostPlan } from './plan.js';
+import { GraftError } from '../../../../src/base/errors.ts';
+import type { OpenOptions, ReplicaHost } from '../../../../src/replica/index.ts';
+import { timePassed } from '../../../../src/runtime/timeouts.ts';
+import { checkRegisters, type RegisterOperation } from '../../../../src/testing/index.ts';
+import type { HostReports } from './invariants.ts';
+import type { Handle, HostProcess } from './machine.ts';
+import { NameWatch } from './name-watch.ts';
+import type { GroupCall, HostPlan } from './plan.ts';
 
 type Host = ReplicaHost<Handle>;
 

@@ -1,5 +1,5 @@
-import type { SegmentFileSystem } from '../../../../src/storage/files/file-system.js';
-import { SimulatedHostStorage } from '../../../../src/testing/index.js';
+import type { SegmentFileSystem } from '../../../../src/storage/files/file-system.ts';
+import { SimulatedHostStorage } from '../../../../src/testing/index.ts';
 
 /** A simulated disk that reports its free space, and fails a write that does not fit. A removed file takes no space. */
 export class FiniteHostStorage extends SimulatedHostStorage {

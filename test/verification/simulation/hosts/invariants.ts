@@ -1,5 +1,5 @@
-import { GRANT_INVARIANTS } from '../unequal-timings/grant-watch.js';
-import type { Handle } from './machine.js';
+import { GRANT_INVARIANTS } from '../unequal-timings/grant-watch.ts';
+import type { Handle } from './machine.ts';
 
 /** Everything that has to hold in a world of hosts. */
 export const HOST_INVARIANTS = {

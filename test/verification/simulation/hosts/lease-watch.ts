@@ -1,9 +1,9 @@
-import type { GroupNumber } from '../../../../src/base/names.js';
-import { instantOf } from '../../../../src/runtime/clock.js';
-import type { GrantWatch } from '../unequal-timings/grant-watch.js';
-import type { HostReports } from './invariants.js';
-import type { Handle, HostMachine } from './machine.js';
-import { EVERYWHERE, type HostPlan } from './plan.js';
+import type { GroupNumber } from '../../../../src/base/names.ts';
+import { instantOf } from '../../../../src/runtime/clock.ts';
+import type { GrantWatch } from '../unequal-timings/grant-watch.ts';
+import type { HostReports } from './invariants.ts';
+import type { Handle, HostMachine } from './machine.ts';
+import { EVERYWHERE, type HostPlan } from './plan.ts';
 
 /** One term of one leader, from its election until it steps down or its last promise has expired. */
 interface Leadership {

@@ -1,28 +1,28 @@
-import { causeText, GraftError } from '../../../../src/base/errors.js';
-import type { GroupNumber } from '../../../../src/base/names.js';
-import type { HostFacts } from '../../../../src/host/core/host-io.js';
-import { HostShell } from '../../../../src/host/host-shell.js';
-import type { HostStorage, SharedLog } from '../../../../src/host/storage/host-storage.js';
-import type { SharedVolume } from '../../../../src/host/storage/shared-volume.js';
-import { SHORTAGE, sharedBudgetOf } from '../../../../src/replica/core/replication/disk-budget.js';
-import { type HostOptions, ReplicaHost, ReplicatedMap } from '../../../../src/replica/index.js';
-import type { ReplicaShell } from '../../../../src/replica/replica-shell.js';
-import { timePassed } from '../../../../src/runtime/timeouts.js';
-import type { Passage } from '../../../../src/testing/disk/simulated-disk.js';
-import type { Note } from '../../../../src/testing/engine/coverage.js';
+import { causeText, GraftError } from '../../../../src/base/errors.ts';
+import type { GroupNumber } from '../../../../src/base/names.ts';
+import type { HostFacts } from '../../../../src/host/core/host-io.ts';
+import { HostShell } from '../../../../src/host/host-shell.ts';
+import type { HostStorage, SharedLog } from '../../../../src/host/storage/host-storage.ts';
+import type { SharedVolume } from '../../../../src/host/storage/shared-volume.ts';
+import { SHORTAGE, sharedBudgetOf } from '../../../../src/replica/core/replication/disk-budget.ts';
+import { type HostOptions, ReplicaHost, ReplicatedMap } from '../../../../src/replica/index.ts';
+import type { ReplicaShell } from '../../../../src/replica/replica-shell.ts';
+import { timePassed } from '../../../../src/runtime/timeouts.ts';
+import type { Passage } from '../../../../src/testing/disk/simulated-disk.ts';
+import type { Note } from '../../../../src/testing/engine/coverage.ts';
 import {
   DiskMachine,
   type MachineDeps,
   ServiceClock,
   type SimulatedProcess,
-} from '../../../../src/testing/engine/machine.js';
-import { timingsOf } from '../../../../src/testing/engine/process-timings.js';
-import type { EngineEvent } from '../../../../src/testing/engine/simulation.js';
-import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
-import { derivedRng } from '../../../../src/testing/random.js';
-import { FiniteHostStorage } from './finite-storage.js';
-import type { HostReports } from './invariants.js';
-import { type HostFault, type HostPlan, LARGE_DISK_BYTES } from './plan.js';
+} from '../../../../src/testing/engine/machine.ts';
+import { timingsOf } from '../../../../src/testing/engine/process-timings.ts';
+import type { EngineEvent } from '../../../../src/testing/engine/simulation.ts';
+import type { FrameFacts } from '../../../../src/testing/network/memory-network.ts';
+import { derivedRng } from '../../../../src/testing/random.ts';
+import { FiniteHostStorage } from './finite-storage.ts';
+import type { HostReports } from './invariants.ts';
+import { type HostFault, type HostPlan, LARGE_DISK_BYTES } from './plan.ts';
 
 export type HostEvent =
   EngineEvent<HostFault> | Note | { readonly kind: 'sent' | 'delivered' | 'lost'; readonly frame: FrameFacts };

@@ -1,5 +1,5 @@
-import type { GroupNumber } from '../../../../src/base/names.js';
-import type { HostReports } from './invariants.js';
+import type { GroupNumber } from '../../../../src/base/names.ts';
+import type { HostReports } from './invariants.ts';
 
 /** What the calls so far have shown of one name. */
 interface Knowledge {

@@ -1,4 +1,4 @@
-import { biasWeights, CommonFaultDraw, drawDisk, drawNetwork, drawRate } from '../../../../src/testing/engine/draw.js';
+import { biasWeights, CommonFaultDraw, drawDisk, drawNetwork, drawRate } from '../../../../src/testing/engine/draw.ts';
 import {
   type CommonFault,
   type DiskPlan,
@@ -8,9 +8,9 @@ import {
   formatMs,
   type PlanOf,
   type Whom,
-} from '../../../../src/testing/engine/plan.js';
-import type { PlanTimings } from '../../../../src/testing/engine/process-timings.js';
-import { derivedRng, PlanRandom, seededRng } from '../../../../src/testing/random.js';
+} from '../../../../src/testing/engine/plan.ts';
+import type { PlanTimings } from '../../../../src/testing/engine/process-timings.ts';
+import { derivedRng, PlanRandom, seededRng } from '../../../../src/testing/random.ts';
 import {
   describeProcessTimings,
   drawProcessTimings,
@@ -18,7 +18,7 @@ import {
   restartsBehind,
   scaled,
   withItems,
-} from '../unequal-timings/plan.js';
+} from '../unequal-timings/plan.ts';
 
 /** A call that an application or an operator makes on host `whom`. It is skipped if that host is down. */
 export type GroupCall = { readonly whom: Whom; readonly name: string } & (

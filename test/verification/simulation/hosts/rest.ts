@@ -1,6 +1,6 @@
-import type { ReplicaHost } from '../../../../src/replica/index.js';
-import { describe } from './lease-watch.js';
-import type { Handle } from './machine.js';
+import type { ReplicaHost } from '../../../../src/replica/index.ts';
+import { describe } from './lease-watch.ts';
+import type { Handle } from './machine.ts';
 
 type Host = ReplicaHost<Handle>;
 

@@ -1,13 +1,13 @@
-import { decodeFrame } from '../../../../src/election/wire/codec.js';
-import { decodeSessionMessage, SESSION_FRAMES } from '../../../../src/host/wire/codec.js';
-import { decodeReplicaMessage } from '../../../../src/replica/wire/codec.js';
-import { noted } from '../../../../src/testing/engine/coverage.js';
-import { describeCommonEvent } from '../../../../src/testing/engine/report.js';
-import type { Scenario } from '../../../../src/testing/engine/runner.js';
-import { publishedIn } from '../../../../src/testing/network/memory-channel.js';
-import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
-import { GRANT_COVERAGE } from '../unequal-timings/grant-watch.js';
-import type { HostEvent } from './machine.js';
+import { decodeFrame } from '../../../../src/election/wire/codec.ts';
+import { decodeSessionMessage, SESSION_FRAMES } from '../../../../src/host/wire/codec.ts';
+import { decodeReplicaMessage } from '../../../../src/replica/wire/codec.ts';
+import { noted } from '../../../../src/testing/engine/coverage.ts';
+import { describeCommonEvent } from '../../../../src/testing/engine/report.ts';
+import type { Scenario } from '../../../../src/testing/engine/runner.ts';
+import { publishedIn } from '../../../../src/testing/network/memory-channel.ts';
+import type { FrameFacts } from '../../../../src/testing/network/memory-network.ts';
+import { GRANT_COVERAGE } from '../unequal-timings/grant-watch.ts';
+import type { HostEvent } from './machine.ts';
 import {
   describeHostFault,
   describeHostPlan,
@@ -15,8 +15,8 @@ import {
   type HostPlan,
   withFiniteDisks,
   withUnequalTimings,
-} from './plan.js';
-import { bundleIn, type HostView, HostWorld } from './world.js';
+} from './plan.ts';
+import { bundleIn, type HostView, HostWorld } from './world.ts';
 
 const COVERAGE = [
   noted('a write returns'),

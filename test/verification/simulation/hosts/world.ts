@@ -1,17 +1,17 @@
-import type { GraftError } from '../../../../src/base/errors.js';
-import { decodeFrame } from '../../../../src/election/wire/codec.js';
-import { type Bundle, decodeBundle } from '../../../../src/host/wire/codec.js';
-import type { EndOfFault } from '../../../../src/testing/engine/fault-injector.js';
-import type { Observers } from '../../../../src/testing/engine/monitor.js';
-import { Playback } from '../../../../src/testing/engine/runner.js';
-import { Simulation } from '../../../../src/testing/engine/simulation.js';
-import { publishedIn } from '../../../../src/testing/network/memory-channel.js';
-import type { FrameFacts } from '../../../../src/testing/network/memory-network.js';
-import { NO_IMPOSSIBLE_ERROR } from '../../../../src/testing/replicas/world.js';
-import { GrantWatch } from '../unequal-timings/grant-watch.js';
-import { HostClients } from './clients.js';
-import { HOST_INVARIANTS, type HostInvariant } from './invariants.js';
-import { LeaseWatch } from './lease-watch.js';
+import type { GraftError } from '../../../../src/base/errors.ts';
+import { decodeFrame } from '../../../../src/election/wire/codec.ts';
+import { type Bundle, decodeBundle } from '../../../../src/host/wire/codec.ts';
+import type { EndOfFault } from '../../../../src/testing/engine/fault-injector.ts';
+import type { Observers } from '../../../../src/testing/engine/monitor.ts';
+import { Playback } from '../../../../src/testing/engine/runner.ts';
+import { Simulation } from '../../../../src/testing/engine/simulation.ts';
+import { publishedIn } from '../../../../src/testing/network/memory-channel.ts';
+import type { FrameFacts } from '../../../../src/testing/network/memory-network.ts';
+import { NO_IMPOSSIBLE_ERROR } from '../../../../src/testing/replicas/world.ts';
+import { GrantWatch } from '../unequal-timings/grant-watch.ts';
+import { HostClients } from './clients.ts';
+import { HOST_INVARIANTS, type HostInvariant } from './invariants.ts';
+import { LeaseWatch } from './lease-watch.ts';
 import {
   CALL_TIMEOUT,
   type Handle,
@@ -19,9 +19,9 @@ import {
   HostMachine,
   type HostProcess,
   type MachineListener,
-} from './machine.js';
-import { describeHostFault, EVERYWHERE, type GroupCall, type HostFault, type HostPlan } from './plan.js';
-import { findUnrest } from './rest.js';
+} from './machine.ts';
+import { describeHostFault, EVERYWHERE, type GroupCall, type HostFault, type HostPlan } from './plan.ts';
+import { findUnrest } from './rest.ts';
 
 export interface HostView {
   readonly nowMs: number;

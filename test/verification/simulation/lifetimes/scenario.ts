@@ -1,8 +1,8 @@
-import { type Note, noted } from '../../../../src/testing/engine/coverage.js';
-import { describeCommonEvent } from '../../../../src/testing/engine/report.js';
-import type { Scenario } from '../../../../src/testing/engine/runner.js';
-import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
-import { type LifetimePlan, LifetimeWorld, STEPS } from './world.js';
+import { type Note, noted } from '../../../../src/testing/engine/coverage.ts';
+import { describeCommonEvent } from '../../../../src/testing/engine/report.ts';
+import type { Scenario } from '../../../../src/testing/engine/runner.ts';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.ts';
+import { type LifetimePlan, LifetimeWorld, STEPS } from './world.ts';
 
 const ERRORS_MS = [0, 0, 300, -300, 20_000, -20_000, 7_200_000, -7_200_000, 365 * 86_400_000];
 

@@ -1,11 +1,11 @@
 // A mostly quiet map goes through restarts, failovers and wrong dates, and the life of each key is judged by the true time
 // (rule 49, expiry). The clocks are those of Linux, which tell a step from time that has passed.
-import { ReplicatedMap } from '../../../../src/replica/index.js';
-import type { Note } from '../../../../src/testing/engine/coverage.js';
-import { InvariantViolation, Monitor, type Observers } from '../../../../src/testing/engine/monitor.js';
-import { derivedRng } from '../../../../src/testing/random.js';
-import { Cluster, type Member, type StartOptions } from '../../../replica/members/cluster.js';
-import { clockWithWrongDate } from '../../../support/settable-clock.js';
+import { ReplicatedMap } from '../../../../src/replica/index.ts';
+import type { Note } from '../../../../src/testing/engine/coverage.ts';
+import { InvariantViolation, Monitor, type Observers } from '../../../../src/testing/engine/monitor.ts';
+import { derivedRng } from '../../../../src/testing/random.ts';
+import { Cluster, type Member, type StartOptions } from '../../../replica/members/cluster.ts';
+import { clockWithWrongDate } from '../../../support/settable-clock.ts';
 
 export const STEPS = [
   'transfer',

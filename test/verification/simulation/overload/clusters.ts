@@ -1,11 +1,11 @@
 // Replicas and hosts with finite processors, disks and links, behind one interface.
 
-import type { NodeStatus } from '../../../../src/election/node/status.js';
-import { Replica } from '../../../../src/replica/index.js';
-import { timePassed } from '../../../../src/runtime/timeouts.js';
-import type { MemoryNetwork, SimulatedClock } from '../../../../src/testing/index.js';
-import { Hosts } from '../../../host/hosts.js';
-import { SimulatedReplicas, Tally } from '../../replica-worlds/simulated-replicas.js';
+import type { NodeStatus } from '../../../../src/election/node/status.ts';
+import { Replica } from '../../../../src/replica/index.ts';
+import { timePassed } from '../../../../src/runtime/timeouts.ts';
+import type { MemoryNetwork, SimulatedClock } from '../../../../src/testing/index.ts';
+import { Hosts } from '../../../host/hosts.ts';
+import { SimulatedReplicas, Tally } from '../../replica-worlds/simulated-replicas.ts';
 
 /** The default of the option `timeoutMs`. */
 export const TIMEOUT_MS = 10_000;

@@ -1,6 +1,6 @@
 // Clients that keep sending at a fixed rate, and the properties that a cluster must have under them.
-import { verdictOf } from '../../../support/verdict.js';
-import { CHEAP, type FiniteCluster, TIMEOUT_MS } from './clusters.js';
+import { verdictOf } from '../../../support/verdict.ts';
+import { CHEAP, type FiniteCluster, TIMEOUT_MS } from './clusters.ts';
 
 export interface Load {
   /** The commands per second that the scarcest resource allows. */

@@ -1,6 +1,6 @@
-import type { VoterDurableState } from '../../../../src/pool/core/voter/journal.js';
-import type { CoverageCondition } from '../../../../src/testing/engine/coverage.js';
-import type { PoolWorldEvent, PoolWorldView } from '../../../../src/testing/pools/events.js';
+import type { VoterDurableState } from '../../../../src/pool/core/voter/journal.ts';
+import type { CoverageCondition } from '../../../../src/testing/engine/coverage.ts';
+import type { PoolWorldEvent, PoolWorldView } from '../../../../src/testing/pools/events.ts';
 
 /** The situations that a long run of worlds of pools must reach. */
 export const POOL_COVERAGE: readonly CoverageCondition<PoolWorldEvent, PoolWorldView>[] = [

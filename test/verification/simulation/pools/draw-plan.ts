@@ -1,5 +1,5 @@
-import { biasWeights, CommonFaultDraw, drawDisk, drawNetwork, drawRate } from '../../../../src/testing/engine/draw.js';
-import type { NetworkPlan, Whom } from '../../../../src/testing/engine/plan.js';
+import { biasWeights, CommonFaultDraw, drawDisk, drawNetwork, drawRate } from '../../../../src/testing/engine/draw.ts';
+import type { NetworkPlan, Whom } from '../../../../src/testing/engine/plan.ts';
 import type {
   MemberPlan,
   PoolFault,
@@ -7,8 +7,8 @@ import type {
   PoolScheduleItem,
   VoterChange,
   VoterPlan,
-} from '../../../../src/testing/pools/plan.js';
-import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
+} from '../../../../src/testing/pools/plan.ts';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.ts';
 
 /** The weight of each number of voters and of members, and of each length of a promise. */
 const VOTERS = { 1: 2, 2: 6, 3: 70, 4: 6, 5: 16 };

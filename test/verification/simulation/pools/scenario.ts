@@ -1,28 +1,28 @@
-import type { Pool } from '../../../../src/pool/member/pool.js';
-import type { Clock } from '../../../../src/runtime/clock.js';
-import { timePassed } from '../../../../src/runtime/timeouts.js';
-import { drainingWork } from '../../../../src/testing/engine/machine.js';
+import type { Pool } from '../../../../src/pool/member/pool.ts';
+import type { Clock } from '../../../../src/runtime/clock.ts';
+import { timePassed } from '../../../../src/runtime/timeouts.ts';
+import { drainingWork } from '../../../../src/testing/engine/machine.ts';
 import {
   Playback,
   type RunReport,
   runScenario,
   type Scenario,
   type ScenarioOptions,
-} from '../../../../src/testing/engine/runner.js';
-import type { PoolWorldEvent, PoolWorldView } from '../../../../src/testing/pools/events.js';
-import { LEASE_PROMISES, POLL_INTERVAL_MS } from '../../../../src/testing/pools/invariants.js';
-import type { PoolServiceFactory } from '../../../../src/testing/pools/machines.js';
+} from '../../../../src/testing/engine/runner.ts';
+import type { PoolWorldEvent, PoolWorldView } from '../../../../src/testing/pools/events.ts';
+import { LEASE_PROMISES, POLL_INTERVAL_MS } from '../../../../src/testing/pools/invariants.ts';
+import type { PoolServiceFactory } from '../../../../src/testing/pools/machines.ts';
 import {
   describePoolFault,
   describePoolPlan,
   type MemberPlan,
   type PoolFault,
   type PoolPlan,
-} from '../../../../src/testing/pools/plan.js';
-import { PoolWorld } from '../../../../src/testing/pools/world.js';
-import { POOL_COVERAGE } from './coverage.js';
-import { drawPoolPlan } from './draw-plan.js';
-import { describePoolEvent } from './trace.js';
+} from '../../../../src/testing/pools/plan.ts';
+import { PoolWorld } from '../../../../src/testing/pools/world.ts';
+import { POOL_COVERAGE } from './coverage.ts';
+import { drawPoolPlan } from './draw-plan.ts';
+import { describePoolEvent } from './trace.ts';
 
 /** How long a world is watched once all is well, in multiples of `promiseMs`. */
 const STEADY_PROMISES = 0.5;

@@ -1,8 +1,8 @@
-import type { PoolMessage } from '../../../../src/pool/core/messages.js';
-import type { VoterDurableState } from '../../../../src/pool/core/voter/journal.js';
-import type { ControlMessage } from '../../../../src/pool/wire/codec.js';
-import { describeCommonEvent } from '../../../../src/testing/engine/report.js';
-import type { PoolWorldEvent } from '../../../../src/testing/pools/events.js';
+import type { PoolMessage } from '../../../../src/pool/core/messages.ts';
+import type { VoterDurableState } from '../../../../src/pool/core/voter/journal.ts';
+import type { ControlMessage } from '../../../../src/pool/wire/codec.ts';
+import { describeCommonEvent } from '../../../../src/testing/engine/report.ts';
+import type { PoolWorldEvent } from '../../../../src/testing/pools/events.ts';
 
 export function describePoolEvent(event: PoolWorldEvent): string {
   switch (event.kind) {

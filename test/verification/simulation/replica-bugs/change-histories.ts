@@ -1,4 +1,4 @@
-import { ChangeHistory, type CursorOptions } from '../../../../src/map/change-history.js';
+import { ChangeHistory, type CursorOptions } from '../../../../src/map/change-history.ts';
 
 /** A watcher whose version is too old goes on with the oldest change that is left. */
 export class SkipsLostChanges<Value> extends ChangeHistory<Value> {

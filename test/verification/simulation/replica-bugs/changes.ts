@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../../src/base/names.js';
-import type { RosterMember } from '../../../../src/election/core/seats.js';
-import { listOf, rosterOf } from '../../../../src/replica/core/membership/roster.js';
-import type { Roster, SeatList } from '../../../../src/replica/core/membership/seats.js';
-import type { LeaderView } from '../../../../src/replica/core/raft/leader-view.js';
-import { MemberChanges } from '../../../../src/replica/core/raft/member-changes.js';
+import type { NodeId } from '../../../../src/base/names.ts';
+import type { RosterMember } from '../../../../src/election/core/seats.ts';
+import { listOf, rosterOf } from '../../../../src/replica/core/membership/roster.ts';
+import type { Roster, SeatList } from '../../../../src/replica/core/membership/seats.ts';
+import type { LeaderView } from '../../../../src/replica/core/raft/leader-view.ts';
+import { MemberChanges } from '../../../../src/replica/core/raft/member-changes.ts';
 
 /** Without rule 34 (one voter at a time): a promotion includes all staging members. */
 export class PromotesSeveralAtOnce extends MemberChanges {

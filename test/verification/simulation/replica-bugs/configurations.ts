@@ -1,6 +1,6 @@
-import type { ReplicaSeat } from '../../../../src/election/core/seats.js';
-import { Configuration } from '../../../../src/replica/core/membership/configuration.js';
-import type { SeatList } from '../../../../src/replica/core/membership/seats.js';
+import type { ReplicaSeat } from '../../../../src/election/core/seats.ts';
+import { Configuration } from '../../../../src/replica/core/membership/configuration.ts';
+import type { SeatList } from '../../../../src/replica/core/membership/seats.ts';
 
 /** Without rule 22 (lost disk): once the cluster has begun, any directory votes and counts under the id of its voter. */
 export class CountsAnEmptyDirectory extends Configuration {

@@ -1,6 +1,6 @@
-import { Eligibility, type EligibilityOptions } from '../../../../src/election/node/eligibility.js';
-import { RaftLeadership } from '../../../../src/replica/core/raft/leadership.js';
-import type { WorkStatus } from '../../../../src/runtime/work/leader-tasks.js';
+import { Eligibility, type EligibilityOptions } from '../../../../src/election/node/eligibility.ts';
+import { RaftLeadership } from '../../../../src/replica/core/raft/leadership.ts';
+import type { WorkStatus } from '../../../../src/runtime/work/leader-tasks.ts';
 
 // This mutant needs changes in two classes. The module is loaded only by a simulation that runs it.
 Object.assign(RaftLeadership.prototype, { noteRejectedCandidate: () => undefined });

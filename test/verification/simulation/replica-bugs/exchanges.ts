@@ -1,6 +1,6 @@
-import { DEFAULT_TIMINGS } from '../../../../src/base/timings.js';
-import { ConfigurationExchange } from '../../../../src/replica/core/replication/configuration-exchange.js';
-import type { ReplicationState } from '../../../../src/replica/core/replication/replication-state.js';
+import { DEFAULT_TIMINGS } from '../../../../src/base/timings.ts';
+import { ConfigurationExchange } from '../../../../src/replica/core/replication/configuration-exchange.ts';
+import type { ReplicationState } from '../../../../src/replica/core/replication/replication-state.ts';
 
 /** Without rule 40 (founding): a single founder does not ask first whether its cluster exists. */
 export class FoundsAtOnce extends ConfigurationExchange {

@@ -1,4 +1,4 @@
-import { ExpiryClock, ExpiryTimer } from '../../../../src/map/expiry.js';
+import { ExpiryClock, ExpiryTimer } from '../../../../src/map/expiry.ts';
 
 /** A key is removed only when a command names it. */
 export class NeverRemovesKeys extends ExpiryTimer {

@@ -1,5 +1,5 @@
-import type { Instant } from '../../../../src/base/instants.js';
-import { FollowerRole } from '../../../../src/election/core/follower-role.js';
+import type { Instant } from '../../../../src/base/instants.ts';
+import { FollowerRole } from '../../../../src/election/core/follower-role.ts';
 
 /** Without rule 35: a member that does not know of its vote answers heartbeats, and is not bound by them. */
 export class LearnerGrantsNoLease extends FollowerRole {

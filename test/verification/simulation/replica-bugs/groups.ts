@@ -1,7 +1,7 @@
-import type { Instant } from '../../../../src/base/instants.js';
-import type { Message } from '../../../../src/base/messages.js';
-import { RaftGroup } from '../../../../src/replica/core/raft/raft-group.js';
-import type { RaftInput, RaftOutcome } from '../../../../src/replica/core/raft/raft-io.js';
+import type { Instant } from '../../../../src/base/instants.ts';
+import type { Message } from '../../../../src/base/messages.ts';
+import { RaftGroup } from '../../../../src/replica/core/raft/raft-group.ts';
+import type { RaftInput, RaftOutcome } from '../../../../src/replica/core/raft/raft-io.ts';
 
 /** Roughly the rest of a lease when leadership is transferred. */
 const LEASE_LEFT_MS = 400;

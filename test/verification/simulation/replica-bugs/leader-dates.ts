@@ -1,4 +1,4 @@
-import { type DateStamp, LeaderDate } from '../../../../src/replica/requests/leader-date.js';
+import { type DateStamp, LeaderDate } from '../../../../src/replica/requests/leader-date.ts';
 
 /** A date that is ahead passes for time that has passed. */
 export class BelievesItsDate extends LeaderDate {

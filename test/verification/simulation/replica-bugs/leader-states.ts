@@ -1,4 +1,4 @@
-import { LeaderState } from '../../../../src/election/core/leader-state.js';
+import { LeaderState } from '../../../../src/election/core/leader-state.ts';
 
 /** Without a part of rule 8: the leader assumes that every voter has its timings. */
 export class PresumesItsOwnTimings extends LeaderState {

@@ -1,6 +1,6 @@
 // The mutants that the worlds of `--lifetimes` must catch.
-import type { ClassAt, SoughtBug } from '../bugs/bugs.js';
-import { NOT_EARLY, NOT_LATE } from '../lifetimes/world.js';
+import type { ClassAt, SoughtBug } from '../bugs/bugs.ts';
+import { NOT_EARLY, NOT_LATE } from '../lifetimes/world.ts';
 
 const DATE = { module: 'src/replica/requests/leader-date', className: 'LeaderDate', mutants: 'leader-dates' };
 const PROBE = { module: 'src/map/date-probe', className: 'DateProbe', mutants: 'date-probes' };

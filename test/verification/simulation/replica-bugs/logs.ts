@@ -1,5 +1,5 @@
-import type { LogRecord } from '../../../../src/replica/core/replication/log.js';
-import { ReplicaLog, type ReplicaLogOptions } from '../../../../src/replica/log/replica-log.js';
+import type { LogRecord } from '../../../../src/replica/core/replication/log.ts';
+import { ReplicaLog, type ReplicaLogOptions } from '../../../../src/replica/log/replica-log.ts';
 
 /** Without rule 16 (one owner): term and vote take their own way to the disk, as into a second file, at least 20 ms longer. */
 export class WritesTheTermApart extends ReplicaLog {

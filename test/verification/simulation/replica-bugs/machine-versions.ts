@@ -1,5 +1,5 @@
-import { TRANSACTIONS_VERSION } from '../../../../src/map/commands.js';
-import { MachineVersions } from '../../../../src/replica/core/raft/machine-versions.js';
+import { TRANSACTIONS_VERSION } from '../../../../src/map/commands.ts';
+import { MachineVersions } from '../../../../src/replica/core/raft/machine-versions.ts';
 
 /** Without rule 46 (machine versions): the leader puts its own version into effect, whatever the members run. */
 export class RaisesTheVersionAlone extends MachineVersions {

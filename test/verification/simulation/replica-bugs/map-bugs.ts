@@ -1,8 +1,8 @@
 // The mutants of the map. They are sought in the worlds whose clients use expiry, transactions and watchers.
-import type { ClassAt, SoughtBug } from '../bugs/bugs.js';
-import { withFeatures } from '../replicas/feature-plan.js';
-import { drawMemberPlan, type MemberPlan } from '../replicas/member-plan.js';
-import type { ReplicaInvariant } from '../replicas/replica-invariants.js';
+import type { ClassAt, SoughtBug } from '../bugs/bugs.ts';
+import { withFeatures } from '../replicas/feature-plan.ts';
+import { drawMemberPlan, type MemberPlan } from '../replicas/member-plan.ts';
+import type { ReplicaInvariant } from '../replicas/replica-invariants.ts';
 
 interface MapBug extends Pick<SoughtBug, 'name' | 'rule' | 'likelySeed'> {
   readonly replaces: ClassAt & { readonly mutants: string };

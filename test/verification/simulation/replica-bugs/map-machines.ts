@@ -1,6 +1,6 @@
-import type { MapCommand, MapOutcome } from '../../../../src/map/commands.js';
-import { MapMachine } from '../../../../src/map/map-machine.js';
-import type { Entry } from '../../../../src/replica/state-machine.js';
+import type { MapCommand, MapOutcome } from '../../../../src/map/commands.ts';
+import { MapMachine } from '../../../../src/map/map-machine.ts';
+import type { Entry } from '../../../../src/replica/state-machine.ts';
 
 /** A transaction with a conflict still writes its other keys. */
 export class TransactsInPart<Value> extends MapMachine<Value> {

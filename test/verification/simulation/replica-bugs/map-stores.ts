@@ -1,5 +1,5 @@
-import type { MapOptions } from '../../../../src/map/map-options.js';
-import { MapStore } from '../../../../src/map/map-store.js';
+import type { MapOptions } from '../../../../src/map/map-options.ts';
+import { MapStore } from '../../../../src/map/map-store.ts';
 
 // `MapStore.start` creates the real class, so these change the instance that it returns.
 

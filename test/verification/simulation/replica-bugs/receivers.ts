@@ -1,5 +1,5 @@
-import { EntryReceiver } from '../../../../src/replica/core/replication/entry-receiver.js';
-import type { AppendRequest } from '../../../../src/replica/core/replication/messages.js';
+import { EntryReceiver } from '../../../../src/replica/core/replication/entry-receiver.ts';
+import type { AppendRequest } from '../../../../src/replica/core/replication/messages.ts';
 
 /** Without rule 17 (acknowledgement): a request without entries is answered at once, for all entries before it. */
 export class AnswersEmptyRequestsAtOnce extends EntryReceiver {

@@ -1,10 +1,10 @@
 // The mutants of whole replicas. Each file beside this one has the subclasses of one class. If they shared a file, a
 // replaced module would import the modules that import it.
 
-import type { ClassAt, SoughtBug } from '../bugs/bugs.js';
-import { drawMemberPlan, type MemberPlan, type Story, storyOf } from '../replicas/member-plan.js';
-import type { ReplicaInvariant } from '../replicas/replica-invariants.js';
-import { hasUnequalTimings } from '../unequal-timings/plan.js';
+import type { ClassAt, SoughtBug } from '../bugs/bugs.ts';
+import { drawMemberPlan, type MemberPlan, type Story, storyOf } from '../replicas/member-plan.ts';
+import type { ReplicaInvariant } from '../replicas/replica-invariants.ts';
+import { hasUnequalTimings } from '../unequal-timings/plan.ts';
 
 const REPLICATOR: ClassAt = { module: 'src/replica/core/replication/replicator', className: 'Replicator' };
 const SENDER: ClassAt = { module: 'src/replica/core/replication/entry-sender', className: 'EntrySender' };

@@ -1,9 +1,9 @@
-import type { ElectionFacts } from '../../../../src/replica/core/replication/replication-state.js';
+import type { ElectionFacts } from '../../../../src/replica/core/replication/replication-state.ts';
 import {
   Replicator,
   type ReplicatorInput,
   type ReplicatorOutcome,
-} from '../../../../src/replica/core/replication/replicator.js';
+} from '../../../../src/replica/core/replication/replicator.ts';
 
 /** Without rule 16 (one owner): a former leader sees a newer term a moment before it sees that it does not lead it. */
 export class AppendsUnderTheNewestTerm extends Replicator {

@@ -1,4 +1,4 @@
-import { SenderCheck } from '../../../../src/election/core/sender-check.js';
+import { SenderCheck } from '../../../../src/election/core/sender-check.ts';
 
 /** Without rule 36 (everybody answers): a replica ignores leaders and candidates that its configuration lacks. */
 export class IgnoresUnlistedLeaders extends SenderCheck {

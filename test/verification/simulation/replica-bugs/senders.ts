@@ -1,4 +1,4 @@
-import { EntrySender } from '../../../../src/replica/core/replication/entry-sender.js';
+import { EntrySender } from '../../../../src/replica/core/replication/entry-sender.ts';
 
 /** Without rule 20 (commit), by a side door: a follower that has caught up with older terms counts for the new one too. */
 export class CountsCopiesOfCatchingUp extends EntrySender {

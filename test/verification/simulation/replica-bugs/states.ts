@@ -1,4 +1,4 @@
-import { ReplicatedState } from '../../../../src/replica/machine/replicated-state.js';
+import { ReplicatedState } from '../../../../src/replica/machine/replicated-state.ts';
 
 /** Without rule 43 (recovery): the indexes of commands, and so the versions of keys, go on from the backup. */
 export class KeepsVersionsInARecovery<Command, Result> extends ReplicatedState<Command, Result> {

@@ -1,19 +1,19 @@
-import type { Rng } from '../../../../src/base/random.js';
-import { DEADLINE_BYTES } from '../../../../src/map/map-size.js';
-import type { LogEntry } from '../../../../src/replica/index.js';
-import { decodeCommandBatch, machineVersionIn } from '../../../../src/replica/wire/codec.js';
+import type { Rng } from '../../../../src/base/random.ts';
+import { DEADLINE_BYTES } from '../../../../src/map/map-size.ts';
+import type { LogEntry } from '../../../../src/replica/index.ts';
+import { decodeCommandBatch, machineVersionIn } from '../../../../src/replica/wire/codec.ts';
 import {
   checkMapHistory,
   type MapAnswer,
   type MapCall,
   type MapOperation,
   writesOf,
-} from '../../histories/map-history.js';
-import { carryOut, listAll, type MapClient, operateOn, WITHOUT_EFFECT } from '../../histories/map-workload.js';
-import { checkWatchers } from '../../histories/watch-history.js';
-import type { StringMap } from './map-world.js';
-import type { Broken } from './replica-invariants.js';
-import { RoamingWatcher } from './roaming-watcher.js';
+} from '../../histories/map-history.ts';
+import { carryOut, listAll, type MapClient, operateOn, WITHOUT_EFFECT } from '../../histories/map-workload.ts';
+import { checkWatchers } from '../../histories/watch-history.ts';
+import type { StringMap } from './map-world.ts';
+import type { Broken } from './replica-invariants.ts';
+import { RoamingWatcher } from './roaming-watcher.ts';
 
 /** The part of a world that its clients report to. */
 export interface FeatureWorld {

@@ -1,6 +1,6 @@
-import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
-import { drawProcessTimings, hasUnequalTimings, restartsBehind, scaled, withItems } from '../unequal-timings/plan.js';
-import type { MemberPlan } from './member-plan.js';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.ts';
+import { drawProcessTimings, hasUnequalTimings, restartsBehind, scaled, withItems } from '../unequal-timings/plan.ts';
+import type { MemberPlan } from './member-plan.ts';
 
 /** How the clients of a world use expiry, transactions, listing and watchers. */
 export interface FeaturePlan {

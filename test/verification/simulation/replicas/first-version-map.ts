@@ -1,5 +1,5 @@
-import { Replica, ReplicatedMap, type ReplicationOptions } from '../../../../src/replica/index.js';
-import { MAP_VERSION } from '../../../../src/replica/machine/first-index.js';
+import { Replica, ReplicatedMap, type ReplicationOptions } from '../../../../src/replica/index.ts';
+import { MAP_VERSION } from '../../../../src/replica/machine/first-index.ts';
 
 /** Starts a map whose code claims to know only machine version 1 (rule 46). */
 export function startFirstVersionMap(options: ReplicationOptions): Promise<ReplicatedMap<string>> {

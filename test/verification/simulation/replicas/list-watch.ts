@@ -1,7 +1,7 @@
-import { clusterIdOf, findMember, rosterOf } from '../../../../src/replica/core/membership/roster.js';
-import type { SeatList } from '../../../../src/replica/index.js';
-import type { AppendedList, ListListener } from './log-watch.js';
-import type { Broken } from './replica-invariants.js';
+import { clusterIdOf, findMember, rosterOf } from '../../../../src/replica/core/membership/roster.ts';
+import type { SeatList } from '../../../../src/replica/index.ts';
+import type { AppendedList, ListListener } from './log-watch.ts';
+import type { Broken } from './replica-invariants.ts';
 
 interface ListWatchDeps {
   readonly broken: Broken;

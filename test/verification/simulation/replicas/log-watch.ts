@@ -1,7 +1,7 @@
-import { clusterIdOf, rosterOf } from '../../../../src/replica/core/membership/roster.js';
-import type { Acknowledgement, AppendRequest } from '../../../../src/replica/core/replication/messages.js';
-import type { HardState, LogEntry, LogRecord, LogStorage, SeatList, StoredLog } from '../../../../src/replica/index.js';
-import type { Broken } from './replica-invariants.js';
+import { clusterIdOf, rosterOf } from '../../../../src/replica/core/membership/roster.ts';
+import type { Acknowledgement, AppendRequest } from '../../../../src/replica/core/replication/messages.ts';
+import type { HardState, LogEntry, LogRecord, LogStorage, SeatList, StoredLog } from '../../../../src/replica/index.ts';
+import type { Broken } from './replica-invariants.ts';
 
 /** An open log, and the writes that it was given. */
 export interface WatchedLog {

@@ -1,19 +1,19 @@
-import type { Rng } from '../../../../src/base/random.js';
-import { ReplicatedMap } from '../../../../src/map/replicated-map.js';
-import type { AppendRequest, SnapshotPart } from '../../../../src/replica/core/replication/messages.js';
-import type { ReplicationOptions } from '../../../../src/replica/options.js';
-import type { LogStorage } from '../../../../src/replica/storage/log-storage.js';
-import { decodeCommandBatch, decodeReplicaMessage, machineVersionIn } from '../../../../src/replica/wire/codec.js';
-import { timingsOf } from '../../../../src/testing/engine/process-timings.js';
-import { checkRegisters, type RegisterOperation } from '../../../../src/testing/index.js';
-import { REPLICA_CLUSTER_NAME, type ReplicaEvent } from '../../../../src/testing/replicas/machine.js';
-import type { ReplicaPlan } from '../../../../src/testing/replicas/plan.js';
-import { MAX_RECOVERY_MS, type ReplicaObservers, ReplicaWorld } from '../../../../src/testing/replicas/world.js';
-import { GrantWatch } from '../unequal-timings/grant-watch.js';
-import { FeatureClients, type FeatureWorld } from './feature-clients.js';
-import { LogWatch } from './log-watch.js';
-import type { MemberPlan } from './member-plan.js';
-import { REPLICA_INVARIANTS, type ReplicaInvariant } from './replica-invariants.js';
+import type { Rng } from '../../../../src/base/random.ts';
+import { ReplicatedMap } from '../../../../src/map/replicated-map.ts';
+import type { AppendRequest, SnapshotPart } from '../../../../src/replica/core/replication/messages.ts';
+import type { ReplicationOptions } from '../../../../src/replica/options.ts';
+import type { LogStorage } from '../../../../src/replica/storage/log-storage.ts';
+import { decodeCommandBatch, decodeReplicaMessage, machineVersionIn } from '../../../../src/replica/wire/codec.ts';
+import { timingsOf } from '../../../../src/testing/engine/process-timings.ts';
+import { checkRegisters, type RegisterOperation } from '../../../../src/testing/index.ts';
+import { REPLICA_CLUSTER_NAME, type ReplicaEvent } from '../../../../src/testing/replicas/machine.ts';
+import type { ReplicaPlan } from '../../../../src/testing/replicas/plan.ts';
+import { MAX_RECOVERY_MS, type ReplicaObservers, ReplicaWorld } from '../../../../src/testing/replicas/world.ts';
+import { GrantWatch } from '../unequal-timings/grant-watch.ts';
+import { FeatureClients, type FeatureWorld } from './feature-clients.ts';
+import { LogWatch } from './log-watch.ts';
+import type { MemberPlan } from './member-plan.ts';
+import { REPLICA_INVARIANTS, type ReplicaInvariant } from './replica-invariants.ts';
 
 export const KEYS = ['x', 'y'] as const;
 /** The share of operations that set a unique key. Nothing overwrites it, so it must still be there at the end. */

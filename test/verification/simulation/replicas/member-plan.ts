@@ -1,6 +1,6 @@
-import { formatMs, type Whom } from '../../../../src/testing/engine/plan.js';
-import type { PlanTimings } from '../../../../src/testing/engine/process-timings.js';
-import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
+import { formatMs, type Whom } from '../../../../src/testing/engine/plan.ts';
+import type { PlanTimings } from '../../../../src/testing/engine/process-timings.ts';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.ts';
 import {
   describeReplicaFault,
   describeReplicaPlan,
@@ -8,8 +8,8 @@ import {
   REPLICA_FAULT_PHASE_MS,
   type ReplicaFault,
   type ReplicaPlan,
-} from '../../../../src/testing/replicas/plan.js';
-import type { FeaturePlan, SlowLink } from './feature-plan.js';
+} from '../../../../src/testing/replicas/plan.ts';
+import type { FeaturePlan, SlowLink } from './feature-plan.ts';
 
 /** What happens to the members of a world, besides faults. */
 export type Story =

@@ -1,27 +1,27 @@
-import type { Rng } from '../../../../src/base/random.js';
-import { MapMachine } from '../../../../src/map/map-machine.js';
+import type { Rng } from '../../../../src/base/random.ts';
+import { MapMachine } from '../../../../src/map/map-machine.ts';
 import {
   forceNewCluster,
   type LogStorage,
   type ReplicationOptions,
   restoreSnapshot,
-} from '../../../../src/replica/index.js';
-import { never } from '../../../../src/testing/disk/write-faults.js';
-import type { EndOfFault } from '../../../../src/testing/engine/fault-injector.js';
-import type { Playback } from '../../../../src/testing/engine/runner.js';
-import { derivedRng } from '../../../../src/testing/random.js';
+} from '../../../../src/replica/index.ts';
+import { never } from '../../../../src/testing/disk/write-faults.ts';
+import type { EndOfFault } from '../../../../src/testing/engine/fault-injector.ts';
+import type { Playback } from '../../../../src/testing/engine/runner.ts';
+import { derivedRng } from '../../../../src/testing/random.ts';
 import {
   REPLICA_CLUSTER_NAME,
   type ReplicaEvent,
   type ReplicaMachine,
-} from '../../../../src/testing/replicas/machine.js';
-import type { ReplicaFault } from '../../../../src/testing/replicas/plan.js';
-import type { ReplicaObservers } from '../../../../src/testing/replicas/world.js';
-import { decodeSnapshotFile, splitChunks } from '../../../support/snapshot-files.js';
-import { startFirstVersionMap } from './first-version-map.js';
-import { ListWatch } from './list-watch.js';
-import { MapWorld, type StringMap } from './map-world.js';
-import { describeMemberFault, type MemberPlan, type Operation } from './member-plan.js';
+} from '../../../../src/testing/replicas/machine.ts';
+import type { ReplicaFault } from '../../../../src/testing/replicas/plan.ts';
+import type { ReplicaObservers } from '../../../../src/testing/replicas/world.ts';
+import { decodeSnapshotFile, splitChunks } from '../../../support/snapshot-files.ts';
+import { startFirstVersionMap } from './first-version-map.ts';
+import { ListWatch } from './list-watch.ts';
+import { MapWorld, type StringMap } from './map-world.ts';
+import { describeMemberFault, type MemberPlan, type Operation } from './member-plan.ts';
 
 type Machine = ReplicaMachine<StringMap>;
 

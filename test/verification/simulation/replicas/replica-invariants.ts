@@ -1,5 +1,5 @@
-import { NO_IMPOSSIBLE_ERROR, RECOVERS } from '../../../../src/testing/replicas/world.js';
-import { GRANT_INVARIANTS } from '../unequal-timings/grant-watch.js';
+import { NO_IMPOSSIBLE_ERROR, RECOVERS } from '../../../../src/testing/replicas/world.ts';
+import { GRANT_INVARIANTS } from '../unequal-timings/grant-watch.ts';
 
 /** Everything that has to hold in a world of replicas. */
 export const REPLICA_INVARIANTS = {

@@ -1,7 +1,7 @@
-import type { Rng } from '../../../../src/base/random.js';
-import type { WatchHistory } from '../../histories/watch-history.js';
-import type { FeatureWorld } from './feature-clients.js';
-import type { StringMap } from './map-world.js';
+import type { Rng } from '../../../../src/base/random.ts';
+import type { WatchHistory } from '../../histories/watch-history.ts';
+import type { FeatureWorld } from './feature-clients.ts';
+import type { StringMap } from './map-world.ts';
 
 /** A watcher takes an offer this often, so it stays with a process for a second or two, also with a dead one. */
 const MOVE_PROBABILITY = 0.05;

@@ -1,11 +1,11 @@
-import { noted } from '../../../../src/testing/engine/coverage.js';
-import { replicaScenario } from '../../../../src/testing/replicas/world.js';
-import { GRANT_COVERAGE } from '../unequal-timings/grant-watch.js';
-import { describeProcessTimings } from '../unequal-timings/plan.js';
-import { describeFeatures, withFeatures, withShortMessages, withSlowLink, withUnequalTimings } from './feature-plan.js';
-import { MapWorld } from './map-world.js';
-import { describeMemberFault, describeMemberPlan, drawMemberPlan, type MemberPlan } from './member-plan.js';
-import { MemberWorld } from './member-world.js';
+import { noted } from '../../../../src/testing/engine/coverage.ts';
+import { replicaScenario } from '../../../../src/testing/replicas/world.ts';
+import { GRANT_COVERAGE } from '../unequal-timings/grant-watch.ts';
+import { describeProcessTimings } from '../unequal-timings/plan.ts';
+import { describeFeatures, withFeatures, withShortMessages, withSlowLink, withUnequalTimings } from './feature-plan.ts';
+import { MapWorld } from './map-world.ts';
+import { describeMemberFault, describeMemberPlan, drawMemberPlan, type MemberPlan } from './member-plan.ts';
+import { MemberWorld } from './member-world.ts';
 
 /** A condition that is met when a world notes `text`, and has noted `earlier` before. */
 function after(text: string, earlier: string) {

@@ -1,7 +1,7 @@
-import type { HeartbeatResponse, Message, VoteResponse } from '../../../../src/base/messages.js';
-import { noted } from '../../../../src/testing/engine/coverage.js';
-import { type PlanTimings, timingsOf } from '../../../../src/testing/engine/process-timings.js';
-import { LONGER_WAIT, RESTART_COVERAGE, SHORTER_GRANT } from './plan.js';
+import type { HeartbeatResponse, Message, VoteResponse } from '../../../../src/base/messages.ts';
+import { noted } from '../../../../src/testing/engine/coverage.ts';
+import { type PlanTimings, timingsOf } from '../../../../src/testing/engine/process-timings.ts';
+import { LONGER_WAIT, RESTART_COVERAGE, SHORTER_GRANT } from './plan.ts';
 
 export const GRANT_INVARIANTS = {
   /**

@@ -1,11 +1,11 @@
 // The command's worlds of nodes. The public `drawPlan` keeps equal timings, because users have pinned its seeds.
-import type { PlanTimings } from '../../../../src/testing/engine/process-timings.js';
-import { drawPlan } from '../../../../src/testing/nodes/draw-plan.js';
-import { timingsOn } from '../../../../src/testing/nodes/invariants/ground-rules.js';
-import { describePlan, type Plan } from '../../../../src/testing/nodes/plan.js';
-import { nodeScenario } from '../../../../src/testing/nodes/scenario.js';
-import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
-import { NODE_COVERAGE } from '../conditions/node-coverage.js';
+import type { PlanTimings } from '../../../../src/testing/engine/process-timings.ts';
+import { drawPlan } from '../../../../src/testing/nodes/draw-plan.ts';
+import { timingsOn } from '../../../../src/testing/nodes/invariants/ground-rules.ts';
+import { describePlan, type Plan } from '../../../../src/testing/nodes/plan.ts';
+import { nodeScenario } from '../../../../src/testing/nodes/scenario.ts';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.ts';
+import { NODE_COVERAGE } from '../conditions/node-coverage.ts';
 import {
   describeProcessTimings,
   drawProcessTimings,
@@ -16,7 +16,7 @@ import {
   SHORTER_GRANT,
   scaled,
   withItems,
-} from './plan.js';
+} from './plan.ts';
 
 function withUnequalTimings(plan: Plan): Plan & PlanTimings {
   if (!hasUnequalTimings(plan.seed)) return plan;

@@ -1,8 +1,8 @@
 // What the worlds of nodes, replicas and hosts share when their processes have different timings.
-import { parseTimings, type Timings } from '../../../../src/base/timings.js';
-import type { CommonFault } from '../../../../src/testing/engine/plan.js';
-import { type PlanTimings, timingsOf } from '../../../../src/testing/engine/process-timings.js';
-import type { PlanRandom } from '../../../../src/testing/random.js';
+import { parseTimings, type Timings } from '../../../../src/base/timings.ts';
+import type { CommonFault } from '../../../../src/testing/engine/plan.ts';
+import { type PlanTimings, timingsOf } from '../../../../src/testing/engine/process-timings.ts';
+import type { PlanRandom } from '../../../../src/testing/random.ts';
 
 /** Later processes of a machine keep the timings of this one. */
 const PROCESSES = 8;

@@ -1,8 +1,8 @@
-import type { Clock, Timer } from '../../../../src/runtime/clock.js';
-import { type CommonFault, formatMs } from '../../../../src/testing/engine/plan.js';
-import type { LinkConditions } from '../../../../src/testing/network/links.js';
-import type { MemoryNetwork } from '../../../../src/testing/network/memory-network.js';
-import type { PlanRandom } from '../../../../src/testing/random.js';
+import type { Clock, Timer } from '../../../../src/runtime/clock.ts';
+import { type CommonFault, formatMs } from '../../../../src/testing/engine/plan.ts';
+import type { LinkConditions } from '../../../../src/testing/network/links.ts';
+import type { MemoryNetwork } from '../../../../src/testing/network/memory-network.ts';
+import type { PlanRandom } from '../../../../src/testing/random.ts';
 
 export const DISKLESS_AILMENTS = ['delay', 'jitter', 'loss', 'one-way cut', 'flapping', 'pauses', 'restarts'] as const;
 export const AILMENTS = [...DISKLESS_AILMENTS, 'slow disk'] as const;

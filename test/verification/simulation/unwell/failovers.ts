@@ -1,10 +1,10 @@
-import type { ElectionNode } from '../../../../src/election/node/election-node.js';
-import type { InvariantLabel } from '../../../../src/testing/engine/monitor.js';
-import type { CommonFault } from '../../../../src/testing/engine/plan.js';
-import { instant } from '../../../../src/testing/engine/report.js';
-import type { Playback } from '../../../../src/testing/engine/runner.js';
-import { Simulation } from '../../../../src/testing/engine/simulation.js';
-import type { PlanRandom } from '../../../../src/testing/random.js';
+import type { ElectionNode } from '../../../../src/election/node/election-node.ts';
+import type { InvariantLabel } from '../../../../src/testing/engine/monitor.ts';
+import type { CommonFault } from '../../../../src/testing/engine/plan.ts';
+import { instant } from '../../../../src/testing/engine/report.ts';
+import type { Playback } from '../../../../src/testing/engine/runner.ts';
+import { Simulation } from '../../../../src/testing/engine/simulation.ts';
+import type { PlanRandom } from '../../../../src/testing/random.ts';
 
 const SETTLES = {
   name: 'stable leaders before a failover',

@@ -1,20 +1,20 @@
-import { quorumSize } from '../../../../src/base/quorum.js';
-import { timePassed } from '../../../../src/runtime/timeouts.js';
-import { noted } from '../../../../src/testing/engine/coverage.js';
-import type { Playback } from '../../../../src/testing/engine/runner.js';
-import { Simulation } from '../../../../src/testing/engine/simulation.js';
-import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
-import { CALL_TIMEOUT, type Handle, type HostMachine } from '../hosts/machine.js';
-import { RoutedCalls } from '../hosts/placement/routed-calls.js';
-import { DEFAULT_TIMINGS, drawHostPlan, type HostPlan } from '../hosts/plan.js';
-import { HOST_SCENARIO } from '../hosts/scenario.js';
-import { HostWorld } from '../hosts/world.js';
-import { type Ailment, drawAilment } from './ailments.js';
-import { CallWatch } from './call-watch.js';
-import { leadershipOf } from './failovers.js';
-import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
-import { playRecoveryPhase, recoveryScenario } from './recovery.js';
-import { playSlowWritesPhase, slowWritesScenario, stallMs } from './slow-writes.js';
+import { quorumSize } from '../../../../src/base/quorum.ts';
+import { timePassed } from '../../../../src/runtime/timeouts.ts';
+import { noted } from '../../../../src/testing/engine/coverage.ts';
+import type { Playback } from '../../../../src/testing/engine/runner.ts';
+import { Simulation } from '../../../../src/testing/engine/simulation.ts';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.ts';
+import { CALL_TIMEOUT, type Handle, type HostMachine } from '../hosts/machine.ts';
+import { RoutedCalls } from '../hosts/placement/routed-calls.ts';
+import { DEFAULT_TIMINGS, drawHostPlan, type HostPlan } from '../hosts/plan.ts';
+import { HOST_SCENARIO } from '../hosts/scenario.ts';
+import { HostWorld } from '../hosts/world.ts';
+import { type Ailment, drawAilment } from './ailments.ts';
+import { CallWatch } from './call-watch.ts';
+import { leadershipOf } from './failovers.ts';
+import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.ts';
+import { playRecoveryPhase, recoveryScenario } from './recovery.ts';
+import { playSlowWritesPhase, slowWritesScenario, stallMs } from './slow-writes.ts';
 
 // All times are in election timeouts.
 const WITHIN_TIMEOUTS = 100;

@@ -1,17 +1,17 @@
 // Whole pools on JetStream, with the plans of pools on voters. The bucket takes the place of the voters on the network.
-import { Pool } from '../../../../src/pool/member/pool.js';
-import { drainingWork, Machine, type SimulatedProcess } from '../../../../src/testing/engine/machine.js';
-import { type CommonFault, describeCommonFault } from '../../../../src/testing/engine/plan.js';
-import { Playback } from '../../../../src/testing/engine/runner.js';
-import { Simulation } from '../../../../src/testing/engine/simulation.js';
-import { everyPoolInvariant, findImbalance, findProblem } from '../../../../src/testing/pools/invariants.js';
-import type { MemberPlan, PoolPlan } from '../../../../src/testing/pools/plan.js';
-import { derivedRng } from '../../../../src/testing/random.js';
-import { MemoryBucket } from '../balance/memory-bucket.js';
-import { POOL_SCENARIO } from '../pools/scenario.js';
-import { DISKLESS_AILMENTS } from './ailments.js';
-import { ailmentCoverage } from './phase.js';
-import { drawUnwellPoolPlan, playPoolPhase } from './pools.js';
+import { Pool } from '../../../../src/pool/member/pool.ts';
+import { drainingWork, Machine, type SimulatedProcess } from '../../../../src/testing/engine/machine.ts';
+import { type CommonFault, describeCommonFault } from '../../../../src/testing/engine/plan.ts';
+import { Playback } from '../../../../src/testing/engine/runner.ts';
+import { Simulation } from '../../../../src/testing/engine/simulation.ts';
+import { everyPoolInvariant, findImbalance, findProblem } from '../../../../src/testing/pools/invariants.ts';
+import type { MemberPlan, PoolPlan } from '../../../../src/testing/pools/plan.ts';
+import { derivedRng } from '../../../../src/testing/random.ts';
+import { MemoryBucket } from '../balance/memory-bucket.ts';
+import { POOL_SCENARIO } from '../pools/scenario.ts';
+import { DISKLESS_AILMENTS } from './ailments.ts';
+import { ailmentCoverage } from './phase.ts';
+import { drawUnwellPoolPlan, playPoolPhase } from './pools.ts';
 
 const PROMISE_MS = 3_000;
 const SERVER = 'nats';

@@ -1,16 +1,16 @@
-import { quorumSize } from '../../../../src/base/quorum.js';
-import { shortestMs } from '../../../../src/testing/engine/process-timings.js';
-import type { Playback } from '../../../../src/testing/engine/runner.js';
-import { clocksKeepTime, quorumsOverlap, timingsOn } from '../../../../src/testing/nodes/invariants/ground-rules.js';
-import { healingMs } from '../../../../src/testing/nodes/invariants/liveness.js';
-import { nodeScenario } from '../../../../src/testing/nodes/scenario.js';
-import type { World } from '../../../../src/testing/nodes/world.js';
-import { networkFor } from '../pools/draw-plan.js';
-import { NODE_SCENARIO } from '../unequal-timings/nodes.js';
-import { drawAilment } from './ailments.js';
-import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
-import { playRecoveryPhase, recoveryScenario } from './recovery.js';
-import { playSlowWritesPhase, slowWritesScenario } from './slow-writes.js';
+import { quorumSize } from '../../../../src/base/quorum.ts';
+import { shortestMs } from '../../../../src/testing/engine/process-timings.ts';
+import type { Playback } from '../../../../src/testing/engine/runner.ts';
+import { clocksKeepTime, quorumsOverlap, timingsOn } from '../../../../src/testing/nodes/invariants/ground-rules.ts';
+import { healingMs } from '../../../../src/testing/nodes/invariants/liveness.ts';
+import { nodeScenario } from '../../../../src/testing/nodes/scenario.ts';
+import type { World } from '../../../../src/testing/nodes/world.ts';
+import { networkFor } from '../pools/draw-plan.ts';
+import { NODE_SCENARIO } from '../unequal-timings/nodes.ts';
+import { drawAilment } from './ailments.ts';
+import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.ts';
+import { playRecoveryPhase, recoveryScenario } from './recovery.ts';
+import { playSlowWritesPhase, slowWritesScenario } from './slow-writes.ts';
 
 /** An unwell leader can keep its lease for a while, and the election begins only when it has lost it. */
 const WITHIN_TIMEOUTS = 20;

@@ -3,12 +3,12 @@
 //   scheduled faults  ->  a quorum is healthy, and the others stay unwell  ->  healing
 //
 // A check after the healing cannot see an outage that lasts exactly as long as one machine's fault.
-import { noted } from '../../../../src/testing/engine/coverage.js';
-import { instant } from '../../../../src/testing/engine/report.js';
-import type { Playback } from '../../../../src/testing/engine/runner.js';
-import { Simulation } from '../../../../src/testing/engine/simulation.js';
-import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
-import { AILMENTS, type Ailment, describeAilment, inflict, LONGEST_PERIOD } from './ailments.js';
+import { noted } from '../../../../src/testing/engine/coverage.ts';
+import { instant } from '../../../../src/testing/engine/report.ts';
+import type { Playback } from '../../../../src/testing/engine/runner.ts';
+import { Simulation } from '../../../../src/testing/engine/simulation.ts';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.ts';
+import { AILMENTS, type Ailment, describeAilment, inflict, LONGEST_PERIOD } from './ailments.ts';
 
 const POLLS_PER_TIMEOUT = 4;
 /** The longest that an election may lack a leader under a documented exception. */

@@ -1,15 +1,15 @@
-import { quorumSize } from '../../../../src/base/quorum.js';
-import { placeInOrder } from '../../../../src/pool/core/ids.js';
-import type { Playback } from '../../../../src/testing/engine/runner.js';
-import { calmPoolPlan, type PoolPlan } from '../../../../src/testing/pools/plan.js';
-import type { PoolWorld } from '../../../../src/testing/pools/world.js';
-import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
-import { drawPoolPlan } from '../pools/draw-plan.js';
-import { poolScenario } from '../pools/scenario.js';
-import { type Ailment, DISKLESS_AILMENTS, drawAilment } from './ailments.js';
-import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.js';
-import { playRecoveryPhase, recoveryScenario } from './recovery.js';
-import { playSlowWritesPhase, slowWritesScenario } from './slow-writes.js';
+import { quorumSize } from '../../../../src/base/quorum.ts';
+import { placeInOrder } from '../../../../src/pool/core/ids.ts';
+import type { Playback } from '../../../../src/testing/engine/runner.ts';
+import { calmPoolPlan, type PoolPlan } from '../../../../src/testing/pools/plan.ts';
+import type { PoolWorld } from '../../../../src/testing/pools/world.ts';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.ts';
+import { drawPoolPlan } from '../pools/draw-plan.ts';
+import { poolScenario } from '../pools/scenario.ts';
+import { type Ailment, DISKLESS_AILMENTS, drawAilment } from './ailments.ts';
+import { ailmentCoverage, pickUnwell, playUnwellPhase, watchLeaders } from './phase.ts';
+import { playRecoveryPhase, recoveryScenario } from './recovery.ts';
+import { playSlowWritesPhase, slowWritesScenario } from './slow-writes.ts';
 
 /** In multiples of `promiseMs`. A member that keeps falling ill gets its share back until its backoff outlasts its good spells. */
 const WITHIN_PROMISES = 100;

@@ -3,15 +3,15 @@
 //   scheduled faults  ->  outages of up to minutes  ->  a minority stays down, and the others must elect  ->  healing
 //
 // The scheduled faults are too short to show a wait that grows with the past, and the healing brings every machine back.
-import { quorumSize } from '../../../../src/base/quorum.js';
-import { noted } from '../../../../src/testing/engine/coverage.js';
-import { formatMs } from '../../../../src/testing/engine/plan.js';
-import type { Playback, Scenario } from '../../../../src/testing/engine/runner.js';
-import type { Simulation } from '../../../../src/testing/engine/simulation.js';
-import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
-import { drawAilment, inflict } from './ailments.js';
-import { type Elections, Failovers } from './failovers.js';
-import { delayWrites, withSlowDisks } from './slow-disks.js';
+import { quorumSize } from '../../../../src/base/quorum.ts';
+import { noted } from '../../../../src/testing/engine/coverage.ts';
+import { formatMs } from '../../../../src/testing/engine/plan.ts';
+import type { Playback, Scenario } from '../../../../src/testing/engine/runner.ts';
+import type { Simulation } from '../../../../src/testing/engine/simulation.ts';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.ts';
+import { drawAilment, inflict } from './ailments.ts';
+import { type Elections, Failovers } from './failovers.ts';
+import { delayWrites, withSlowDisks } from './slow-disks.ts';
 
 export const RECOVERY = {
   name: 'a leader soon after any outage',

@@ -1,7 +1,7 @@
-import { timePassed } from '../../../../src/runtime/timeouts.js';
-import type { WriteStep } from '../../../../src/testing/disk/simulated-disk.js';
-import type { WriteFaults } from '../../../../src/testing/disk/write-faults.js';
-import type { Scenario } from '../../../../src/testing/engine/runner.js';
+import { timePassed } from '../../../../src/runtime/timeouts.ts';
+import type { WriteStep } from '../../../../src/testing/disk/simulated-disk.ts';
+import type { WriteFaults } from '../../../../src/testing/disk/write-faults.ts';
+import type { Scenario } from '../../../../src/testing/engine/runner.ts';
 
 /** Each write ends with one of these steps, which makes it durable. */
 const LAST_STEPS: readonly WriteStep[] = ['syncData', 'syncDirectory'];

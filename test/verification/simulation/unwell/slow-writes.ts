@@ -3,14 +3,14 @@
 //   scheduled faults  ->  a failover while a majority writes slowly  ->  a failover with fast writes  ->  healing
 //
 // `--unwell` keeps a quorum healthy, so none of its elections has to wait for a slow disk.
-import { quorumSize } from '../../../../src/base/quorum.js';
-import { noted } from '../../../../src/testing/engine/coverage.js';
-import { formatMs, WRITE_STEPS } from '../../../../src/testing/engine/plan.js';
-import type { Playback, Scenario } from '../../../../src/testing/engine/runner.js';
-import type { Simulation } from '../../../../src/testing/engine/simulation.js';
-import { derivedRng, PlanRandom } from '../../../../src/testing/random.js';
-import { type Elections, Failovers, LOSSES } from './failovers.js';
-import { delayWrites, withSlowDisks } from './slow-disks.js';
+import { quorumSize } from '../../../../src/base/quorum.ts';
+import { noted } from '../../../../src/testing/engine/coverage.ts';
+import { formatMs, WRITE_STEPS } from '../../../../src/testing/engine/plan.ts';
+import type { Playback, Scenario } from '../../../../src/testing/engine/runner.ts';
+import type { Simulation } from '../../../../src/testing/engine/simulation.ts';
+import { derivedRng, PlanRandom } from '../../../../src/testing/random.ts';
+import { type Elections, Failovers, LOSSES } from './failovers.ts';
+import { delayWrites, withSlowDisks } from './slow-disks.ts';
 
 const SOURCE = 'docs/operations/timings.md';
 export const SLOW_FAILOVER = { name: 'a leader despite slow writes', kind: 'liveness', source: SOURCE } as const;

@@ -1,7 +1,6 @@
-import { clockTime } from '../../../text/time-text.js';
-import type { HolderView, PoolRow, SpreadView, StateView } from '../../page-protocol.js';
-import { fetchWithin } from '../connection.js';
-import { html, KeyedRows, scrollingList, setText, svg } from '../elements.js';
+import type { HolderView, PoolRow, SpreadView, StateView } from '../../page-protocol.ts';
+import { fetchWithin } from '../connection.ts';
+import { html, KeyedRows, scrollingList, setText, svg, utcTime } from '../elements.ts';
 
 const KEYS = { led: 'led', surplus: 'to hand over', lacking: 'still to get', leaderless: 'no leader' };
 /** The session of the stack of shards without a leader. No member has it. */
@@ -35,9 +34,8 @@ export class SpreadCard {
     const shown = JSON.stringify(spread);
     if (shown === this.#shown) return;
     this.#shown = shown;
-    const { group, shards, leaderless, holders, state } = spread;
-    const members = holders.length === 1 ? 'one member' : `${number(holders.length)} members`;
-    setText(this.#title, `${group}: ${number(shards)} shards over ${members}, `);
+    const { group, size, leaderless, holders, state } = spread;
+    setText(this.#title, `${group}: ${size}, `);
     showState(this.#state, state);
     // This stack is there even when it is empty. Otherwise all others would jump aside with every handover.
     const all = [...holders, { member: 'no leader', session: NOBODY, led: leaderless, share: leaderless, gained: 0 }];
@@ -59,12 +57,15 @@ function shardSearch(group: string): Element {
   const form = html('form', { class: 'shard-search' }, label, html('button', {}, 'Find'), result);
   form.addEventListener('submit', async (event) => {
     event.preventDefault();
-    const typed = input.value.trim();
+    // "shard 7" and "tenant 7" mean the same as "7".
+    const typed = input.value
+      .trim()
+      .replace(/^(\S+)\s+/, (all, word) => (word === group || /^shard$/i.test(word) ? '' : all));
     const query = new URLSearchParams({ election: typed.startsWith(`${group}.`) ? typed : `${group}.${typed}` });
     setText(result, 'Asking …');
     try {
       const response = await fetchWithin(`/leader?${query}`);
-      setText(result, `${clockTime(Date.now())}: ${(await response.json()).message}`);
+      setText(result, `${utcTime(Date.now())}: ${(await response.json()).message}`);
     } catch {
       setText(result, 'graft dashboard did not answer: try again');
     }

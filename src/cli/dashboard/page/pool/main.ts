@@ -1,10 +1,10 @@
 // The page of graft dashboard --pool. Each snapshot contains everything, so the page is complete even if it missed some.
-import type { Greeting, PoolSnapshot } from '../../page-protocol.js';
-import { Connection } from '../connection.js';
-import { byId, html, KeyedRows, setText } from '../elements.js';
-import { SchedulesCard } from '../schedules-card.js';
-import { ChangeList } from '../summary.js';
-import { SpreadCard, StateList, showState } from './cards.js';
+import type { Greeting, PoolSnapshot } from '../../page-protocol.ts';
+import { Connection } from '../connection.ts';
+import { byId, html, KeyedRows, setText } from '../elements.ts';
+import { SchedulesCard } from '../schedules-card.ts';
+import { ChangeList } from '../summary.ts';
+import { SpreadCard, StateList, showState } from './cards.ts';
 
 class PoolPage {
   readonly #connection = new Connection();

@@ -1,12 +1,12 @@
-import { GraftError } from '../../../../base/errors.js';
-import type { Instant } from '../../../../base/instants.js';
-import type { Term } from '../../../../base/messages.js';
-import type { LogIndex, LogPosition } from '../../replication/log.js';
-import type { SnapshotPart } from '../../replication/messages.js';
-import { SnapshotInbox } from '../../replication/snapshot-inbox.js';
-import { TRANSFER_PATIENCE_MS } from '../../replication/snapshot-transfer.js';
-import type { RaftState } from '../raft-state.js';
-import { BACKOFF_MS, type ReceiverEvent, type ReceiverTask } from './snapshot-io.js';
+import { GraftError } from '../../../../base/errors.ts';
+import type { Instant } from '../../../../base/instants.ts';
+import type { Term } from '../../../../base/messages.ts';
+import type { LogIndex, LogPosition } from '../../replication/log.ts';
+import type { SnapshotPart } from '../../replication/messages.ts';
+import { SnapshotInbox } from '../../replication/snapshot-inbox.ts';
+import { TRANSFER_PATIENCE_MS } from '../../replication/snapshot-transfer.ts';
+import type { RaftState } from '../raft-state.ts';
+import { BACKOFF_MS, type ReceiverEvent, type ReceiverTask } from './snapshot-io.ts';
 
 /** An unfinished snapshot takes disk space, so it is discarded once its leader has surely given up. */
 const EXPIRY_MS = 2 * TRANSFER_PATIENCE_MS;

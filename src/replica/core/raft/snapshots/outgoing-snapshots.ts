@@ -1,12 +1,12 @@
-import type { GraftError } from '../../../../base/errors.js';
-import type { Instant } from '../../../../base/instants.js';
-import type { Term } from '../../../../base/messages.js';
-import type { NodeId } from '../../../../base/names.js';
-import type { LogIndex } from '../../replication/log.js';
-import type { SnapshotPart, SnapshotProgress } from '../../replication/messages.js';
-import { BARRIER_INDEX } from '../../replication/snapshot-barriers.js';
-import { type PartToSend, SnapshotTransfer } from '../../replication/snapshot-transfer.js';
-import type { RaftState } from '../raft-state.js';
+import type { GraftError } from '../../../../base/errors.ts';
+import type { Instant } from '../../../../base/instants.ts';
+import type { Term } from '../../../../base/messages.ts';
+import type { NodeId } from '../../../../base/names.ts';
+import type { LogIndex } from '../../replication/log.ts';
+import type { SnapshotPart, SnapshotProgress } from '../../replication/messages.ts';
+import { BARRIER_INDEX } from '../../replication/snapshot-barriers.ts';
+import { type PartToSend, SnapshotTransfer } from '../../replication/snapshot-transfer.ts';
+import type { RaftState } from '../raft-state.ts';
 import {
   BACKOFF_MS,
   type SenderEvent,
@@ -14,8 +14,8 @@ import {
   type SenderResult,
   type SenderTask,
   type SnapshotExtent,
-} from './snapshot-io.js';
-import { SnapshotPacing } from './snapshot-pacing.js';
+} from './snapshot-io.ts';
+import { SnapshotPacing } from './snapshot-pacing.ts';
 
 /** A transfer gives up its permit after this long without a response. It is over twice the longest interval of probes. */
 const PAUSE_AFTER_MS = 5_000;

@@ -1,9 +1,9 @@
-import type { Instant } from '../../../../base/instants.js';
-import type { LogIndex } from '../../replication/log.js';
-import type { RaftState } from '../raft-state.js';
-import type { IncomingSnapshots } from './incoming-snapshots.js';
-import type { OutgoingSnapshots } from './outgoing-snapshots.js';
-import type { SenderPort, SnapshotInput, SnapshotMessage } from './snapshot-io.js';
+import type { Instant } from '../../../../base/instants.ts';
+import type { LogIndex } from '../../replication/log.ts';
+import type { RaftState } from '../raft-state.ts';
+import type { IncomingSnapshots } from './incoming-snapshots.ts';
+import type { OutgoingSnapshots } from './outgoing-snapshots.ts';
+import type { SenderPort, SnapshotInput, SnapshotMessage } from './snapshot-io.ts';
 
 export interface SnapshotParts {
   readonly outgoing: (state: RaftState, port: SenderPort) => OutgoingSnapshots;

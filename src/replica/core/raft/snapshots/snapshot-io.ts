@@ -1,9 +1,9 @@
-import type { GraftError } from '../../../../base/errors.js';
-import type { NodeId } from '../../../../base/names.js';
-import type { SeatList } from '../../membership/seats.js';
-import type { LogIndex, LogPosition } from '../../replication/log.js';
-import type { ReplicaMessage } from '../../replication/messages.js';
-import type { PartToSend } from '../../replication/snapshot-transfer.js';
+import type { GraftError } from '../../../../base/errors.ts';
+import type { NodeId } from '../../../../base/names.ts';
+import type { SeatList } from '../../membership/seats.ts';
+import type { LogIndex, LogPosition } from '../../replication/log.ts';
+import type { ReplicaMessage } from '../../replication/messages.ts';
+import type { PartToSend } from '../../replication/snapshot-transfer.ts';
 
 // The core gives the shell tasks, and the shell reports their results as events.
 

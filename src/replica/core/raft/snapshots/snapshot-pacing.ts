@@ -1,17 +1,17 @@
-import type { Term } from '../../../../base/messages.js';
-import type { NodeId } from '../../../../base/names.js';
-import type { Electorate } from '../../../../election/core/electorate.js';
-import type { SnapshotProgress } from '../../replication/messages.js';
-import { BARRIER_INDEX, SnapshotBarriers } from '../../replication/snapshot-barriers.js';
-import type { TransferLimits } from '../../replication/snapshot-transfer.js';
+import type { Term } from '../../../../base/messages.ts';
+import type { NodeId } from '../../../../base/names.ts';
+import type { Electorate } from '../../../../election/core/electorate.ts';
+import type { SnapshotProgress } from '../../replication/messages.ts';
+import { BARRIER_INDEX, SnapshotBarriers } from '../../replication/snapshot-barriers.ts';
+import type { TransferLimits } from '../../replication/snapshot-transfer.ts';
 import {
   MAX_SNAPSHOT_PART_BYTES,
   MAX_SNAPSHOT_QUEUE_BYTES,
   MAX_SNAPSHOT_WINDOW_BYTES,
   type SnapshotLink,
-} from '../../replication/snapshot-window.js';
-import { type RaftState, RESEND_AFTER_MS } from '../raft-state.js';
-import type { SenderPort } from './snapshot-io.js';
+} from '../../replication/snapshot-window.ts';
+import { type RaftState, RESEND_AFTER_MS } from '../raft-state.ts';
+import type { SenderPort } from './snapshot-io.ts';
 
 /** Less room than this stays unused, so that parts do not become ever shorter. */
 const MIN_ROOM_BYTES = MAX_SNAPSHOT_PART_BYTES / 4;

@@ -1,13 +1,13 @@
 // Each test runs one schedule on the real code and on a mutant. The model finds the other mutants: see
 // test/verification/cover-model/bugs.ts.
 import { expect, test } from 'vitest';
-import { parseNodeId } from '../../../../../src/base/names.js';
-import type { CoverPort, GivenCover } from '../../../../../src/election/core/cover-port.js';
-import { LEASE_MS } from '../../../../election/core/electors.js';
-import { BeatPair } from '../beat-pair.js';
-import { CoverHost, HOST_PARTS, type HostParts } from '../cover-host.js';
-import { electorsOf } from '../network.js';
-import * as mutants from './without.js';
+import { parseNodeId } from '../../../../../src/base/names.ts';
+import type { CoverPort, GivenCover } from '../../../../../src/election/core/cover-port.ts';
+import { LEASE_MS } from '../../../../election/core/electors.ts';
+import { BeatPair } from '../beat-pair.ts';
+import { CoverHost, HOST_PARTS, type HostParts } from '../cover-host.ts';
+import { electorsOf } from '../network.ts';
+import * as mutants from './without.ts';
 
 const LOST = Number.POSITIVE_INFINITY;
 

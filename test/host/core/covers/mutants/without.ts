@@ -1,17 +1,17 @@
 // Hosts that each lack one rule of covers (docs/internals/groups.md, rules G5 to G8).
-import type { Instant } from '../../../../../src/base/instants.js';
-import type { GroupNumber, NodeId } from '../../../../../src/base/names.js';
-import type { BeatSupport, ReceivedCover } from '../../../../../src/election/core/cover-port.js';
-import { CoverRole, type StandingAnswer } from '../../../../../src/election/core/cover-role.js';
-import { ELECTOR_PARTS, type ElectorParts } from '../../../../../src/election/core/elector.js';
-import type { FollowerProgress } from '../../../../../src/election/core/follower-progress.js';
-import { LeaderState } from '../../../../../src/election/core/leader-state.js';
-import { VoterState } from '../../../../../src/election/core/voter-state.js';
-import { Beats } from '../../../../../src/host/core/covers/beats.js';
-import { CoverEpoch, type EpochOptions } from '../../../../../src/host/core/covers/epoch.js';
-import { EpochRecord } from '../../../../../src/host/core/covers/epoch-record.js';
-import type { BeatAnswer, EpochName } from '../../../../../src/host/core/covers/messages.js';
-import { HOST_PARTS, type HostParts } from '../cover-host.js';
+import type { Instant } from '../../../../../src/base/instants.ts';
+import type { GroupNumber, NodeId } from '../../../../../src/base/names.ts';
+import type { BeatSupport, ReceivedCover } from '../../../../../src/election/core/cover-port.ts';
+import { CoverRole, type StandingAnswer } from '../../../../../src/election/core/cover-role.ts';
+import { ELECTOR_PARTS, type ElectorParts } from '../../../../../src/election/core/elector.ts';
+import type { FollowerProgress } from '../../../../../src/election/core/follower-progress.ts';
+import { LeaderState } from '../../../../../src/election/core/leader-state.ts';
+import { VoterState } from '../../../../../src/election/core/voter-state.ts';
+import { Beats } from '../../../../../src/host/core/covers/beats.ts';
+import { CoverEpoch, type EpochOptions } from '../../../../../src/host/core/covers/epoch.ts';
+import { EpochRecord } from '../../../../../src/host/core/covers/epoch-record.ts';
+import type { BeatAnswer, EpochName } from '../../../../../src/host/core/covers/messages.ts';
+import { HOST_PARTS, type HostParts } from '../cover-host.ts';
 
 function withBeats(Mutant: typeof Beats): HostParts {
   return Object.freeze({ ...HOST_PARTS, Beats: Mutant });

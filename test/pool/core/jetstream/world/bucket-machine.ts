@@ -1,20 +1,20 @@
-import type { Instant } from '../../../../../src/base/instants.js';
-import type { Term } from '../../../../../src/base/messages.js';
-import type { NodeId } from '../../../../../src/base/names.js';
-import { JETSTREAM_WORDS } from '../../../../../src/pool/buckets/jetstream/jetstream-words.js';
-import type { ElectionName } from '../../../../../src/pool/core/ids.js';
-import type { BucketMemberEffect, BucketMemberInput } from '../../../../../src/pool/core/jetstream/bucket-member-io.js';
+import type { Instant } from '../../../../../src/base/instants.ts';
+import type { Term } from '../../../../../src/base/messages.ts';
+import type { NodeId } from '../../../../../src/base/names.ts';
+import { JETSTREAM_WORDS } from '../../../../../src/pool/buckets/jetstream/jetstream-words.ts';
+import type { ElectionName } from '../../../../../src/pool/core/ids.ts';
+import type { BucketMemberEffect, BucketMemberInput } from '../../../../../src/pool/core/jetstream/bucket-member-io.ts';
 import type {
   BucketMemberOptions,
   BucketMemberRules,
-} from '../../../../../src/pool/core/jetstream/bucket-member-rules.js';
-import type { BucketAnswer } from '../../../../../src/pool/core/jetstream/records.js';
-import type { ShardGroup } from '../../../../../src/pool/core/shards.js';
-import { Host } from '../../../../verification/simulation/cores/host.js';
-import type { Timeline } from '../../../../verification/simulation/cores/timeline.js';
-import type { PoolInvariants } from '../../world/invariants.js';
-import { comparedWithFullScans } from './full-scan.js';
-import type { SimulatedBucket } from './simulated-bucket.js';
+} from '../../../../../src/pool/core/jetstream/bucket-member-rules.ts';
+import type { BucketAnswer } from '../../../../../src/pool/core/jetstream/records.ts';
+import type { ShardGroup } from '../../../../../src/pool/core/shards.ts';
+import { Host } from '../../../../verification/simulation/cores/host.ts';
+import type { Timeline } from '../../../../verification/simulation/cores/timeline.ts';
+import type { PoolInvariants } from '../../world/invariants.ts';
+import { comparedWithFullScans } from './full-scan.ts';
+import type { SimulatedBucket } from './simulated-bucket.ts';
 
 type Without<Time, Input> = Input extends unknown ? Omit<Input, keyof Time> : never;
 export type BucketCommand = Without<Instant, BucketMemberInput>;

@@ -1,13 +1,13 @@
-import { parseNodeId } from '../../../../../src/base/names.js';
-import { type ElectionName, parseElectionName } from '../../../../../src/pool/core/ids.js';
-import type { ObservedWrite, Revision } from '../../../../../src/pool/core/jetstream/records.js';
-import { electionOf } from '../../../../../src/pool/core/shards.js';
-import { CoreWorld, type CoreWorldOptions } from '../../../../verification/simulation/cores/core-world.js';
-import { Links } from '../../../../verification/simulation/cores/links.js';
-import { LEADERSHIP_COVERAGE, PoolInvariants } from '../../world/invariants.js';
-import { BucketMachine, type MakeBucketMember } from './bucket-machine.js';
-import { BUCKET_FAULTS, type BucketFault } from './faults.js';
-import { SimulatedBucket } from './simulated-bucket.js';
+import { parseNodeId } from '../../../../../src/base/names.ts';
+import { type ElectionName, parseElectionName } from '../../../../../src/pool/core/ids.ts';
+import type { ObservedWrite, Revision } from '../../../../../src/pool/core/jetstream/records.ts';
+import { electionOf } from '../../../../../src/pool/core/shards.ts';
+import { CoreWorld, type CoreWorldOptions } from '../../../../verification/simulation/cores/core-world.ts';
+import { Links } from '../../../../verification/simulation/cores/links.ts';
+import { LEADERSHIP_COVERAGE, PoolInvariants } from '../../world/invariants.ts';
+import { BucketMachine, type MakeBucketMember } from './bucket-machine.ts';
+import { BUCKET_FAULTS, type BucketFault } from './faults.ts';
+import { SimulatedBucket } from './simulated-bucket.ts';
 
 export interface BucketWorldOptions extends CoreWorldOptions<BucketFault> {
   readonly makeMember?: MakeBucketMember;
@@ -47,7 +47,7 @@ export class BucketWorld extends CoreWorld<BucketFault> {
     super({ seed, faults, faultyMs, maxGapMs: 1_000, maxEvents: 400_000 });
     const { timeline, random } = this;
     const sharded = shards === 0 ? '' : `GRAFT_SHARDS=${shards} `;
-    const file = faults.includes('writesLost') ? 'lost-writes' : 'worlds';
+    const file = faults.includes('writesLost') ? 'lost-writes' : 'worlds.full';
     this.replay = `GRAFT_SEED=${seed} ${sharded}npx vitest run test/pool/core/jetstream/${file}.test.ts`;
     this.#keepsId = options.keepsId ?? false;
     this.checks = new PoolInvariants(timeline, options.observers);

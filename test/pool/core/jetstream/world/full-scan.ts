@@ -1,15 +1,15 @@
 // Rule J10 (limits): a member whose quiet elections rest must act exactly like one that visits all of them in each pass.
-import { Agenda } from '../../../../../src/pool/core/jetstream/agenda.js';
-import type { BucketElection } from '../../../../../src/pool/core/jetstream/bucket-election.js';
-import { BucketElections, type BucketElectionsDeps } from '../../../../../src/pool/core/jetstream/bucket-elections.js';
+import { Agenda } from '../../../../../src/pool/core/jetstream/agenda.ts';
+import type { BucketElection } from '../../../../../src/pool/core/jetstream/bucket-election.ts';
+import { BucketElections, type BucketElectionsDeps } from '../../../../../src/pool/core/jetstream/bucket-elections.ts';
 import type {
   BucketMemberInput,
   BucketMemberOutcome,
-} from '../../../../../src/pool/core/jetstream/bucket-member-io.js';
+} from '../../../../../src/pool/core/jetstream/bucket-member-io.ts';
 import {
   type BucketMemberOptions,
   BucketMemberRules,
-} from '../../../../../src/pool/core/jetstream/bucket-member-rules.js';
+} from '../../../../../src/pool/core/jetstream/bucket-member-rules.ts';
 
 /** Makes a member whose agenda is of the given class. */
 export function withAgenda(Chosen: new () => Agenda<BucketElection>): typeof BucketMemberRules {

@@ -6,10 +6,10 @@ import type {
   ObservedWrite,
   Revision,
   SessionRecord,
-} from '../../../../../src/pool/core/jetstream/records.js';
-import type { Weather } from '../../../../verification/simulation/cores/links.js';
-import type { Timeline } from '../../../../verification/simulation/cores/timeline.js';
-import type { BucketFault } from './faults.js';
+} from '../../../../../src/pool/core/jetstream/records.ts';
+import type { Weather } from '../../../../verification/simulation/cores/links.ts';
+import type { Timeline } from '../../../../verification/simulation/cores/timeline.ts';
+import type { BucketFault } from './faults.ts';
 
 type StoredRecord = IdentityRecord | SessionRecord | ElectionRecord;
 type WriteAction = Extract<BucketAction, { readonly record: unknown }>;

@@ -1,10 +1,10 @@
-import type { Instant } from '../../../../../src/base/instants.js';
-import type { Term } from '../../../../../src/base/messages.js';
-import { RAFT_PARTS, RaftGroup } from '../../../../../src/replica/core/raft/raft-group.js';
-import type { RaftGroupOptions, RaftState } from '../../../../../src/replica/core/raft/raft-state.js';
-import { RaftReads } from '../../../../../src/replica/core/raft/reads.js';
-import type { ReadRequest, ReadRound, ReadRoundAnswer } from '../../../../../src/replica/core/replication/messages.js';
-import { ReadIndex } from '../../../../../src/replica/core/replication/read-index.js';
+import type { Instant } from '../../../../../src/base/instants.ts';
+import type { Term } from '../../../../../src/base/messages.ts';
+import { RAFT_PARTS, RaftGroup } from '../../../../../src/replica/core/raft/raft-group.ts';
+import type { RaftGroupOptions, RaftState } from '../../../../../src/replica/core/raft/raft-state.ts';
+import { RaftReads } from '../../../../../src/replica/core/raft/reads.ts';
+import type { ReadRequest, ReadRound, ReadRoundAnswer } from '../../../../../src/replica/core/replication/messages.ts';
+import { ReadIndex } from '../../../../../src/replica/core/replication/read-index.ts';
 
 // RaftGroups that each lack one part of rule 23 (serving) or 24 (reads).
 

@@ -1,14 +1,14 @@
-import type { Message } from '../../../../../src/base/messages.js';
-import type { SeatList } from '../../../../../src/replica/core/membership/seats.js';
-import { RAFT_PARTS, RaftGroup } from '../../../../../src/replica/core/raft/raft-group.js';
-import type { RaftGroupOptions } from '../../../../../src/replica/core/raft/raft-state.js';
+import type { Message } from '../../../../../src/base/messages.ts';
+import type { SeatList } from '../../../../../src/replica/core/membership/seats.ts';
+import { RAFT_PARTS, RaftGroup } from '../../../../../src/replica/core/raft/raft-group.ts';
+import type { RaftGroupOptions } from '../../../../../src/replica/core/raft/raft-state.ts';
 import {
   type RecoveryPlan,
   type RecoveryWrite,
   recoveryRecords,
-} from '../../../../../src/replica/core/raft/recovery.js';
-import { type ForeignVerdict, type LedBy, Succession } from '../../../../../src/replica/core/raft/succession.js';
-import type { ReplicaMessage } from '../../../../../src/replica/core/replication/messages.js';
+} from '../../../../../src/replica/core/raft/recovery.ts';
+import { type ForeignVerdict, type LedBy, Succession } from '../../../../../src/replica/core/raft/succession.ts';
+import type { ReplicaMessage } from '../../../../../src/replica/core/replication/messages.ts';
 
 // Recoveries and RaftGroups that each lack one part of rule 43 (recovery).
 

@@ -1,13 +1,13 @@
-import type { Message } from '../../../../../src/base/messages.js';
-import type { Sending } from '../../../../../src/election/core/effects.js';
-import { decodeCandidate } from '../../../../../src/replica/core/raft/candidate.js';
-import { FormatUpgrade } from '../../../../../src/replica/core/raft/format-upgrade.js';
-import { RaftLeadership } from '../../../../../src/replica/core/raft/leadership.js';
-import { MemberChanges } from '../../../../../src/replica/core/raft/member-changes.js';
-import { RAFT_PARTS, RaftGroup } from '../../../../../src/replica/core/raft/raft-group.js';
-import { type RaftGroupOptions, RaftState } from '../../../../../src/replica/core/raft/raft-state.js';
-import { EntrySender } from '../../../../../src/replica/core/replication/entry-sender.js';
-import { REPLICATOR_PARTS } from '../../../../../src/replica/core/replication/replicator.js';
+import type { Message } from '../../../../../src/base/messages.ts';
+import type { Sending } from '../../../../../src/election/core/effects.ts';
+import { decodeCandidate } from '../../../../../src/replica/core/raft/candidate.ts';
+import { FormatUpgrade } from '../../../../../src/replica/core/raft/format-upgrade.ts';
+import { RaftLeadership } from '../../../../../src/replica/core/raft/leadership.ts';
+import { MemberChanges } from '../../../../../src/replica/core/raft/member-changes.ts';
+import { RAFT_PARTS, RaftGroup } from '../../../../../src/replica/core/raft/raft-group.ts';
+import { type RaftGroupOptions, RaftState } from '../../../../../src/replica/core/raft/raft-state.ts';
+import { EntrySender } from '../../../../../src/replica/core/replication/entry-sender.ts';
+import { REPLICATOR_PARTS } from '../../../../../src/replica/core/replication/replicator.ts';
 
 // RaftGroups that each lack one rule.
 

@@ -1,8 +1,8 @@
-import { Configuration } from '../../../../../src/replica/core/membership/configuration.js';
-import { EntryReceiver } from '../../../../../src/replica/core/replication/entry-receiver.js';
-import { EntrySender } from '../../../../../src/replica/core/replication/entry-sender.js';
-import type { LogEntry } from '../../../../../src/replica/core/replication/log.js';
-import { FlushedEntries } from '../../../../../src/replica/core/replication/replication-state.js';
+import { Configuration } from '../../../../../src/replica/core/membership/configuration.ts';
+import { EntryReceiver } from '../../../../../src/replica/core/replication/entry-receiver.ts';
+import { EntrySender } from '../../../../../src/replica/core/replication/entry-sender.ts';
+import type { LogEntry } from '../../../../../src/replica/core/replication/log.ts';
+import { FlushedEntries } from '../../../../../src/replica/core/replication/replication-state.ts';
 
 // Parts of a replicator, each with one rule taken away.
 

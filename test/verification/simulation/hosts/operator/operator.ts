@@ -1,9 +1,9 @@
-import { GraftError } from '../../../../../src/base/errors.js';
-import { WRITE_STEPS } from '../../../../../src/testing/engine/plan.js';
-import { PlanRandom, seededRng } from '../../../../../src/testing/random.js';
-import type { HostMachine } from '../machine.js';
-import type { Action } from './plan.js';
-import type { OperatorWorld } from './world.js';
+import { GraftError } from '../../../../../src/base/errors.ts';
+import { WRITE_STEPS } from '../../../../../src/testing/engine/plan.ts';
+import { PlanRandom, seededRng } from '../../../../../src/testing/random.ts';
+import type { HostMachine } from '../machine.ts';
+import type { Action } from './plan.ts';
+import type { OperatorWorld } from './world.ts';
 
 type Host = HostMachine['host'];
 

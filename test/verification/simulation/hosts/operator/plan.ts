@@ -1,7 +1,7 @@
-import { CommonFaultDraw, drawRate } from '../../../../../src/testing/engine/draw.js';
-import { type CommonFault, formatMs, type Whom } from '../../../../../src/testing/engine/plan.js';
-import { derivedRng, PlanRandom } from '../../../../../src/testing/random.js';
-import { CLOCK_ERRORS_MS, drawKinds, MANNERS } from '../../replicas/operator/plan.js';
+import { CommonFaultDraw, drawRate } from '../../../../../src/testing/engine/draw.ts';
+import { type CommonFault, formatMs, type Whom } from '../../../../../src/testing/engine/plan.ts';
+import { derivedRng, PlanRandom } from '../../../../../src/testing/random.ts';
+import { CLOCK_ERRORS_MS, drawKinds, MANNERS } from '../../replicas/operator/plan.ts';
 import {
   describeHostFault,
   describeHostPlan,
@@ -10,7 +10,7 @@ import {
   type HostPlan,
   MAX_CLOCK_DRIFT,
   SPARSE_TIMINGS,
-} from '../plan.js';
+} from '../plan.ts';
 
 const OPERATIONS = {
   ...{ move: 10, refill: 7, refillAll: 5, restore: 12, restoreUnreadable: 4, restoreIfAbsent: 2, backUp: 3 },

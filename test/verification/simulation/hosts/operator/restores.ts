@@ -1,12 +1,12 @@
 import { crc32 } from 'node:zlib';
-import type { GroupNumber } from '../../../../../src/base/names.js';
-import { decodeOnlyHeader, encodeOnlyHeader, HEADER_BYTES } from '../../../../../src/storage/wal/batch-file.js';
-import type { Ledger } from '../../replicas/operator/ledger.js';
-import { keysIn } from '../../replicas/operator/volume.js';
-import type { HostReports } from '../invariants.js';
-import { describe } from '../lease-watch.js';
-import type { Handle, HostMachine } from '../machine.js';
-import type { NameWatch } from '../name-watch.js';
+import type { GroupNumber } from '../../../../../src/base/names.ts';
+import { decodeOnlyHeader, encodeOnlyHeader, HEADER_BYTES } from '../../../../../src/storage/wal/batch-file.ts';
+import type { Ledger } from '../../replicas/operator/ledger.ts';
+import { keysIn } from '../../replicas/operator/volume.ts';
+import type { HostReports } from '../invariants.ts';
+import { describe } from '../lease-watch.ts';
+import type { Handle, HostMachine } from '../machine.ts';
+import type { NameWatch } from '../name-watch.ts';
 
 /**
  * Every backup has this key. Each restore writes its own number into its copy of the file, so the state of a group shows

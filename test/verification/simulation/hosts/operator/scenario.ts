@@ -1,10 +1,10 @@
-import { noted } from '../../../../../src/testing/engine/coverage.js';
-import type { Scenario } from '../../../../../src/testing/engine/runner.js';
-import type { HostEvent } from '../machine.js';
-import { HOST_SCENARIO } from '../scenario.js';
-import type { HostView } from '../world.js';
-import { describeOperatorFault, describeOperatorPlan, drawOperatorPlan, type OperatorPlan } from './plan.js';
-import { OperatorWorld } from './world.js';
+import { noted } from '../../../../../src/testing/engine/coverage.ts';
+import type { Scenario } from '../../../../../src/testing/engine/runner.ts';
+import type { HostEvent } from '../machine.ts';
+import { HOST_SCENARIO } from '../scenario.ts';
+import type { HostView } from '../world.ts';
+import { describeOperatorFault, describeOperatorPlan, drawOperatorPlan, type OperatorPlan } from './plan.ts';
+import { OperatorWorld } from './world.ts';
 
 export function failed(call: string, code: string, source: string) {
   const pattern = new RegExp(`^${call} fails on \\w+ with ${code}`);

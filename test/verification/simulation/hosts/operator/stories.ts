@@ -1,4 +1,4 @@
-import { type Action, drawOperatorPlan, type OperatorPlan } from './plan.js';
+import { type Action, drawOperatorPlan, type OperatorPlan } from './plan.ts';
 
 /** An action on the group `p0`, by default on host `a`. */
 export function action(kind: Action['kind'], more: Partial<Action> = {}): Action {

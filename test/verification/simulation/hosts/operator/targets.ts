@@ -1,5 +1,5 @@
-import type { HostReports } from '../invariants.js';
-import type { HostMachine } from '../machine.js';
+import type { HostReports } from '../invariants.ts';
+import type { HostMachine } from '../machine.ts';
 
 /** A placement that a call has asked for. */
 interface Request {

@@ -1,9 +1,9 @@
-import { Clients } from '../../replicas/operator/clients.js';
-import { Ledger } from '../../replicas/operator/ledger.js';
-import type { HostReports } from '../invariants.js';
-import type { Handle } from '../machine.js';
-import type { NameWatch } from '../name-watch.js';
-import { ORIGIN, RestoreWatch } from './restores.js';
+import { Clients } from '../../replicas/operator/clients.ts';
+import { Ledger } from '../../replicas/operator/ledger.ts';
+import type { HostReports } from '../invariants.ts';
+import type { Handle } from '../machine.ts';
+import type { NameWatch } from '../name-watch.ts';
+import { ORIGIN, RestoreWatch } from './restores.ts';
 
 /** Runs the clients of the replicas' operator on groups. In their ledger, each group number is a cluster. */
 export class Traffic {

@@ -1,14 +1,14 @@
-import { GraftError } from '../../../../../src/base/errors.js';
-import type { Timer } from '../../../../../src/runtime/clock.js';
-import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.js';
-import type { Playback } from '../../../../../src/testing/engine/runner.js';
-import { hasQuorum } from '../../replicas/operator/ledger.js';
-import { CALL_TIMEOUT, type Handle, type HostMachine, StartFailure } from '../machine.js';
-import { HostWorld } from '../world.js';
-import { Operator } from './operator.js';
-import { type Action, describeOperatorFault, isAction, type OperatorFault, type OperatorPlan } from './plan.js';
-import { Targets } from './targets.js';
-import { Traffic } from './traffic.js';
+import { GraftError } from '../../../../../src/base/errors.ts';
+import type { Timer } from '../../../../../src/runtime/clock.ts';
+import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.ts';
+import type { Playback } from '../../../../../src/testing/engine/runner.ts';
+import { hasQuorum } from '../../replicas/operator/ledger.ts';
+import { CALL_TIMEOUT, type Handle, type HostMachine, StartFailure } from '../machine.ts';
+import { HostWorld } from '../world.ts';
+import { Operator } from './operator.ts';
+import { type Action, describeOperatorFault, isAction, type OperatorFault, type OperatorPlan } from './plan.ts';
+import { Targets } from './targets.ts';
+import { Traffic } from './traffic.ts';
 
 type Host = HostMachine['host'];
 

@@ -1,8 +1,8 @@
-import type { GroupNumber } from '../../../../../src/base/names.js';
-import type { HostFacts } from '../../../../../src/host/core/host-io.js';
-import type { MembershipView } from '../../../../../src/replica/core/membership/membership-view.js';
-import type { HostReports } from '../invariants.js';
-import type { Action } from '../operator/plan.js';
+import type { GroupNumber } from '../../../../../src/base/names.ts';
+import type { HostFacts } from '../../../../../src/host/core/host-io.ts';
+import type { MembershipView } from '../../../../../src/replica/core/membership/membership-view.ts';
+import type { HostReports } from '../invariants.ts';
+import type { Action } from '../operator/plan.ts';
 
 /** Checks that no voter is removed from a group that then has fewer than the operator has ever asked for. */
 export class CopyWatch {

@@ -1,8 +1,8 @@
-import { derivedRng, PlanRandom } from '../../../../../src/testing/random.js';
-import type { HostMachine } from '../machine.js';
-import { action } from '../operator/stories.js';
-import { type PlacementWorldPlan, placementStory } from './plan.js';
-import { PlacementWorld } from './world.js';
+import { derivedRng, PlanRandom } from '../../../../../src/testing/random.ts';
+import type { HostMachine } from '../machine.ts';
+import { action } from '../operator/stories.ts';
+import { type PlacementWorldPlan, placementStory } from './plan.ts';
+import { PlacementWorld } from './world.ts';
 
 const FOUNDERS = ['a', 'b', 'c'];
 const NEWCOMER = 'd';

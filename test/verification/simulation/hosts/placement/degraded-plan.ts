@@ -1,8 +1,8 @@
-import { derivedRng, PlanRandom } from '../../../../../src/testing/random.js';
-import { action } from '../operator/stories.js';
-import { LARGE_DISK_BYTES, SPARSE_TIMINGS } from '../plan.js';
-import { type Defect, type PlacementWorldPlan, placementStory } from './plan.js';
-import type { ServiceLimits } from './service-watch.js';
+import { derivedRng, PlanRandom } from '../../../../../src/testing/random.ts';
+import { action } from '../operator/stories.ts';
+import { LARGE_DISK_BYTES, SPARSE_TIMINGS } from '../plan.ts';
+import { type Defect, type PlacementWorldPlan, placementStory } from './plan.ts';
+import type { ServiceLimits } from './service-watch.ts';
 
 const { electionTimeoutMinMs: MIN_MS, heartbeatIntervalMs: HEARTBEAT_MS } = SPARSE_TIMINGS;
 /**

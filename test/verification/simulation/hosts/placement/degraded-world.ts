@@ -1,12 +1,12 @@
-import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.js';
-import { WRITE_STEPS } from '../../../../../src/testing/engine/plan.js';
-import type { Playback } from '../../../../../src/testing/engine/runner.js';
-import { derivedRng, PlanRandom } from '../../../../../src/testing/random.js';
-import { CALL_TIMEOUT, type Handle, type HostMachine } from '../machine.js';
-import { FIRST_FAULT_MS, SERVICE_LIMITS } from './degraded-plan.js';
-import type { Degradation, PlacementFault } from './plan.js';
-import { type ServiceFacts, ServiceWatch } from './service-watch.js';
-import { PlacementWorld } from './world.js';
+import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.ts';
+import { WRITE_STEPS } from '../../../../../src/testing/engine/plan.ts';
+import type { Playback } from '../../../../../src/testing/engine/runner.ts';
+import { derivedRng, PlanRandom } from '../../../../../src/testing/random.ts';
+import { CALL_TIMEOUT, type Handle, type HostMachine } from '../machine.ts';
+import { FIRST_FAULT_MS, SERVICE_LIMITS } from './degraded-plan.ts';
+import type { Degradation, PlacementFault } from './plan.ts';
+import { type ServiceFacts, ServiceWatch } from './service-watch.ts';
+import { PlacementWorld } from './world.ts';
 
 const WRITE_INTERVAL_MS = 500;
 /** The size of each group's state. A new copy may need as much again for its next snapshot. */

@@ -1,5 +1,5 @@
-import type { Listing } from '../../../../../src/host/core/catalogue-records.js';
-import type { HostMachine } from '../machine.js';
+import type { Listing } from '../../../../../src/host/core/catalogue-records.ts';
+import type { HostMachine } from '../machine.ts';
 
 // What the planner has to achieve. These checks try every single move, and share no code with it.
 

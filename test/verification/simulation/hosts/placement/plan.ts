@@ -1,10 +1,10 @@
-import { CommonFaultDraw, drawRate } from '../../../../../src/testing/engine/draw.js';
-import { type CommonFault, formatMs, type Whom } from '../../../../../src/testing/engine/plan.js';
-import { derivedRng, PlanRandom } from '../../../../../src/testing/random.js';
-import { drawKinds, MANNERS } from '../../replicas/operator/plan.js';
-import { type Action, describeOperatorFault, type OperatorFault } from '../operator/plan.js';
-import { action, storyPlan } from '../operator/stories.js';
-import { describeHostPlan, type HostPlan, MAX_CLOCK_DRIFT, SPARSE_TIMINGS } from '../plan.js';
+import { CommonFaultDraw, drawRate } from '../../../../../src/testing/engine/draw.ts';
+import { type CommonFault, formatMs, type Whom } from '../../../../../src/testing/engine/plan.ts';
+import { derivedRng, PlanRandom } from '../../../../../src/testing/random.ts';
+import { drawKinds, MANNERS } from '../../replicas/operator/plan.ts';
+import { type Action, describeOperatorFault, type OperatorFault } from '../operator/plan.ts';
+import { action, storyPlan } from '../operator/stories.ts';
+import { describeHostPlan, type HostPlan, MAX_CLOCK_DRIFT, SPARSE_TIMINGS } from '../plan.ts';
 
 export type Defect = 'full' | 'nearly full' | 'slow' | 'hung' | 'failing' | 'misconfigured';
 

@@ -1,5 +1,5 @@
-import type { HostReports } from '../invariants.js';
-import type { Handle, HostMachine } from '../machine.js';
+import type { HostReports } from '../invariants.ts';
+import type { Handle, HostMachine } from '../machine.ts';
 
 interface Call {
   readonly from: string;

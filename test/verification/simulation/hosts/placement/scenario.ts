@@ -1,20 +1,20 @@
-import { noted } from '../../../../../src/testing/engine/coverage.js';
-import type { Scenario } from '../../../../../src/testing/engine/runner.js';
-import type { HostEvent } from '../machine.js';
-import { failed } from '../operator/scenario.js';
-import { HOST_SCENARIO } from '../scenario.js';
-import type { HostView } from '../world.js';
-import { CutWorld, drawCutPlan } from './cut-world.js';
-import { DEFECTS, drawDegradedPlan } from './degraded-plan.js';
-import { DegradedWorld } from './degraded-world.js';
+import { noted } from '../../../../../src/testing/engine/coverage.ts';
+import type { Scenario } from '../../../../../src/testing/engine/runner.ts';
+import type { HostEvent } from '../machine.ts';
+import { failed } from '../operator/scenario.ts';
+import { HOST_SCENARIO } from '../scenario.ts';
+import type { HostView } from '../world.ts';
+import { CutWorld, drawCutPlan } from './cut-world.ts';
+import { DEFECTS, drawDegradedPlan } from './degraded-plan.ts';
+import { DegradedWorld } from './degraded-world.ts';
 import {
   describePlacementFault,
   describePlacementPlan,
   drawLargePlan,
   drawPlacementPlan,
   type PlacementWorldPlan,
-} from './plan.js';
-import { CountingWorld, PlacementWorld } from './world.js';
+} from './plan.ts';
+import { CountingWorld, PlacementWorld } from './world.ts';
 
 const COMMON_COVERAGE = [
   noted('a write returns'),

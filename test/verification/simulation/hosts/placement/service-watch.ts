@@ -1,4 +1,4 @@
-import type { HostReports } from '../invariants.js';
+import type { HostReports } from '../invariants.ts';
 
 /** What the world knows from the faults that it has injected. The hosts' own opinion of their condition plays no part. */
 export interface ServiceFacts {

@@ -1,14 +1,14 @@
-import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.js';
-import type { Playback } from '../../../../../src/testing/engine/runner.js';
-import { PlanRandom, seededRng } from '../../../../../src/testing/random.js';
-import type { Handle, HostMachine } from '../machine.js';
-import { isAction } from '../operator/plan.js';
-import { OperatorWorld } from '../operator/world.js';
-import { bundleIn } from '../world.js';
-import { CopyWatch } from './copy-watch.js';
-import { awaitsRepair, findMisplacement } from './layout.js';
-import { describePlacementFault, type PlacementFault, type PlacementWorldPlan } from './plan.js';
-import { RoutedCalls } from './routed-calls.js';
+import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.ts';
+import type { Playback } from '../../../../../src/testing/engine/runner.ts';
+import { PlanRandom, seededRng } from '../../../../../src/testing/random.ts';
+import type { Handle, HostMachine } from '../machine.ts';
+import { isAction } from '../operator/plan.ts';
+import { OperatorWorld } from '../operator/world.ts';
+import { bundleIn } from '../world.ts';
+import { CopyWatch } from './copy-watch.ts';
+import { awaitsRepair, findMisplacement } from './layout.ts';
+import { describePlacementFault, type PlacementFault, type PlacementWorldPlan } from './plan.ts';
+import { RoutedCalls } from './routed-calls.ts';
 
 /** How long a repair may take after the healing, in election timeouts. It includes the backoff of a failed copy. */
 const MAX_REPAIR = 30;

@@ -1,11 +1,11 @@
-import { GraftError } from '../../../../../src/base/errors.js';
-import { verifySnapshot } from '../../../../../src/replica/index.js';
-import type { Clock } from '../../../../../src/runtime/clock.js';
-import { timePassed } from '../../../../../src/runtime/timeouts.js';
-import type { Verdicts } from './invariants.js';
-import type { Ledger } from './ledger.js';
-import type { Server } from './server.js';
-import { keysIn } from './volume.js';
+import { GraftError } from '../../../../../src/base/errors.ts';
+import { verifySnapshot } from '../../../../../src/replica/index.ts';
+import type { Clock } from '../../../../../src/runtime/clock.ts';
+import { timePassed } from '../../../../../src/runtime/timeouts.ts';
+import type { Verdicts } from './invariants.ts';
+import type { Ledger } from './ledger.ts';
+import type { Server } from './server.ts';
+import { keysIn } from './volume.ts';
 
 /** A replica may be busy for a moment while it installs a snapshot or prepares other backups. */
 const STALE_BACKUP = { attempts: 4, backoffMs: 400 } as const;

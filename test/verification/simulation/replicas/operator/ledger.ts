@@ -1,6 +1,6 @@
-import { clusterIdOf } from '../../../../../src/replica/core/membership/roster.js';
-import type { SeatList } from '../../../../../src/replica/index.js';
-import type { Excuse, Verdicts } from './invariants.js';
+import { clusterIdOf } from '../../../../../src/replica/core/membership/roster.ts';
+import type { SeatList } from '../../../../../src/replica/index.ts';
+import type { Excuse, Verdicts } from './invariants.ts';
 
 /** Each write sets a key of its own, which nothing overwrites or deletes. */
 export interface Write {

@@ -1,14 +1,14 @@
-import { GraftError } from '../../../../../src/base/errors.js';
-import { forceNewCluster, restoreSnapshot } from '../../../../../src/replica/index.js';
-import { NodeClock } from '../../../../../src/testing/clock/node-clock.js';
-import { never } from '../../../../../src/testing/disk/write-faults.js';
-import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.js';
-import { PlanRandom, seededRng } from '../../../../../src/testing/random.js';
-import { REPLICA_CLUSTER_NAME } from '../../../../../src/testing/replicas/machine.js';
-import { type Action, type Call, CLOCK_ERRORS_MS, isCall } from './plan.js';
-import type { Server } from './server.js';
-import { keysIn } from './volume.js';
-import type { OperatorWorld } from './world.js';
+import { GraftError } from '../../../../../src/base/errors.ts';
+import { forceNewCluster, restoreSnapshot } from '../../../../../src/replica/index.ts';
+import { NodeClock } from '../../../../../src/testing/clock/node-clock.ts';
+import { never } from '../../../../../src/testing/disk/write-faults.ts';
+import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.ts';
+import { PlanRandom, seededRng } from '../../../../../src/testing/random.ts';
+import { REPLICA_CLUSTER_NAME } from '../../../../../src/testing/replicas/machine.ts';
+import { type Action, type Call, CLOCK_ERRORS_MS, isCall } from './plan.ts';
+import type { Server } from './server.ts';
+import { keysIn } from './volume.ts';
+import type { OperatorWorld } from './world.ts';
 
 /** A use of `restoreSnapshot`, or of `forceNewCluster` if there is no backup. */
 interface Recovery {

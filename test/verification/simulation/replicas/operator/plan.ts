@@ -7,8 +7,8 @@ import {
   type PlanOf,
   type Whom,
   WRITE_STEPS,
-} from '../../../../../src/testing/engine/plan.js';
-import { derivedRng, PlanRandom } from '../../../../../src/testing/random.js';
+} from '../../../../../src/testing/engine/plan.ts';
+import { derivedRng, PlanRandom } from '../../../../../src/testing/random.ts';
 
 /** Calls on a running replica, with their weights. */
 const CALLS = {

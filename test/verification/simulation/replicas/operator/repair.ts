@@ -1,8 +1,8 @@
-import type { Playback } from '../../../../../src/testing/engine/runner.js';
-import { derivedRng, PlanRandom } from '../../../../../src/testing/random.js';
-import type { OperatorFault } from './plan.js';
-import type { Server } from './server.js';
-import type { OperatorWorld } from './world.js';
+import type { Playback } from '../../../../../src/testing/engine/runner.ts';
+import { derivedRng, PlanRandom } from '../../../../../src/testing/random.ts';
+import type { OperatorFault } from './plan.ts';
+import type { Server } from './server.ts';
+import type { OperatorWorld } from './world.ts';
 
 /** Longer than two backoffs after a snapshot that could not be written. */
 const MAX_REPAIR_MS = 30_000;

@@ -1,8 +1,8 @@
-import { noted } from '../../../../../src/testing/engine/coverage.js';
-import { replicaScenario } from '../../../../../src/testing/replicas/world.js';
-import { EXCUSES } from './invariants.js';
-import { describeOperatorFault, describeOperatorPlan, drawOperatorPlan, type OperatorPlan } from './plan.js';
-import { OperatorWorld } from './world.js';
+import { noted } from '../../../../../src/testing/engine/coverage.ts';
+import { replicaScenario } from '../../../../../src/testing/replicas/world.ts';
+import { EXCUSES } from './invariants.ts';
+import { describeOperatorFault, describeOperatorPlan, drawOperatorPlan, type OperatorPlan } from './plan.ts';
+import { OperatorWorld } from './world.ts';
 
 function reported(name: string, pattern: RegExp) {
   const matches = ({ code, text }: { readonly code: string; readonly text: string }) => pattern.test(`${code} ${text}`);

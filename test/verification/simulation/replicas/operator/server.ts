@@ -1,22 +1,22 @@
-import { GraftError } from '../../../../../src/base/errors.js';
-import { clusterIdOf } from '../../../../../src/replica/core/membership/roster.js';
+import { GraftError } from '../../../../../src/base/errors.ts';
+import { clusterIdOf } from '../../../../../src/replica/core/membership/roster.ts';
 import {
   type LogRecord,
   type LogStorage,
   ReplicatedMap,
   type ReplicationOptions,
   type SeatList,
-} from '../../../../../src/replica/index.js';
-import { type Clock, steplessClock } from '../../../../../src/runtime/clock.js';
-import { timePassed } from '../../../../../src/runtime/timeouts.js';
-import { never } from '../../../../../src/testing/disk/write-faults.js';
-import { DiskMachine, type MachineDeps, type SimulatedProcess } from '../../../../../src/testing/engine/machine.js';
-import { derivedRng } from '../../../../../src/testing/random.js';
-import { REPLICA_CLUSTER_NAME, type ReplicaEvent } from '../../../../../src/testing/replicas/machine.js';
-import type { StringMap } from '../map-world.js';
-import type { Verdicts } from './invariants.js';
-import type { OperatorPlan } from './plan.js';
-import { Volume } from './volume.js';
+} from '../../../../../src/replica/index.ts';
+import { type Clock, steplessClock } from '../../../../../src/runtime/clock.ts';
+import { timePassed } from '../../../../../src/runtime/timeouts.ts';
+import { never } from '../../../../../src/testing/disk/write-faults.ts';
+import { DiskMachine, type MachineDeps, type SimulatedProcess } from '../../../../../src/testing/engine/machine.ts';
+import { derivedRng } from '../../../../../src/testing/random.ts';
+import { REPLICA_CLUSTER_NAME, type ReplicaEvent } from '../../../../../src/testing/replicas/machine.ts';
+import type { StringMap } from '../map-world.ts';
+import type { Verdicts } from './invariants.ts';
+import type { OperatorPlan } from './plan.ts';
+import { Volume } from './volume.ts';
 
 /** Observes the replicas of a world. */
 export interface ServerListener extends Pick<Verdicts, 'violate'> {

@@ -1,14 +1,14 @@
-import { clusterIdOf } from '../../../../../src/replica/core/membership/roster.js';
-import type { LogPosition } from '../../../../../src/replica/core/replication/log.js';
-import type { LogStorage, SeatList } from '../../../../../src/replica/index.js';
-import type { LogOwner } from '../../../../../src/replica/storage/log-storage.js';
-import { SegmentedLog } from '../../../../../src/replica/storage/segmented-log.js';
-import { logFailure, type SegmentFileSystem } from '../../../../../src/storage/files/file-system.js';
-import type { FoundingMark } from '../../../../../src/storage/files/founding-mark.js';
-import { HEADER_BYTES, readBatches } from '../../../../../src/storage/wal/batch-file.js';
-import { type Passage, SimulatedDisk } from '../../../../../src/testing/disk/simulated-disk.js';
-import { SIMULATED_SEGMENT_BYTES } from '../../../../../src/testing/disk/simulated-log-storage.js';
-import { type PlanRandom, seededRng } from '../../../../../src/testing/random.js';
+import { clusterIdOf } from '../../../../../src/replica/core/membership/roster.ts';
+import type { LogPosition } from '../../../../../src/replica/core/replication/log.ts';
+import type { LogStorage, SeatList } from '../../../../../src/replica/index.ts';
+import type { LogOwner } from '../../../../../src/replica/storage/log-storage.ts';
+import { SegmentedLog } from '../../../../../src/replica/storage/segmented-log.ts';
+import { logFailure, type SegmentFileSystem } from '../../../../../src/storage/files/file-system.ts';
+import type { FoundingMark } from '../../../../../src/storage/files/founding-mark.ts';
+import { HEADER_BYTES, readBatches } from '../../../../../src/storage/wal/batch-file.ts';
+import { type Passage, SimulatedDisk } from '../../../../../src/testing/disk/simulated-disk.ts';
+import { SIMULATED_SEGMENT_BYTES } from '../../../../../src/testing/disk/simulated-log-storage.ts';
+import { type PlanRandom, seededRng } from '../../../../../src/testing/random.ts';
 
 /** What a directory holds. */
 export interface Content {

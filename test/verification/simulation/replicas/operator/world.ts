@@ -6,27 +6,27 @@
 //   ledger.ts      knows which writes must exist, and which losses are excused (invariants.ts)
 //   repair.ts      follows the runbooks after the faults, until every replica serves
 
-import type { GraftError } from '../../../../../src/base/errors.js';
-import type { SeatList } from '../../../../../src/replica/index.js';
-import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.js';
-import type { Whom } from '../../../../../src/testing/engine/plan.js';
-import { Playback } from '../../../../../src/testing/engine/runner.js';
-import { Simulation } from '../../../../../src/testing/engine/simulation.js';
-import type { FrameFacts } from '../../../../../src/testing/network/memory-network.js';
-import { derivedRng, PlanRandom } from '../../../../../src/testing/random.js';
-import type { ReplicaEvent } from '../../../../../src/testing/replicas/machine.js';
+import type { GraftError } from '../../../../../src/base/errors.ts';
+import type { SeatList } from '../../../../../src/replica/index.ts';
+import type { EndOfFault } from '../../../../../src/testing/engine/fault-injector.ts';
+import type { Whom } from '../../../../../src/testing/engine/plan.ts';
+import { Playback } from '../../../../../src/testing/engine/runner.ts';
+import { Simulation } from '../../../../../src/testing/engine/simulation.ts';
+import type { FrameFacts } from '../../../../../src/testing/network/memory-network.ts';
+import { derivedRng, PlanRandom } from '../../../../../src/testing/random.ts';
+import type { ReplicaEvent } from '../../../../../src/testing/replicas/machine.ts';
 import {
   NO_IMPOSSIBLE_ERROR,
   type ReplicaObservers,
   type ReplicaView,
-} from '../../../../../src/testing/replicas/world.js';
-import { Clients } from './clients.js';
-import { EXCUSES, type Excuse, OPERATOR_INVARIANTS, type OperatorInvariant, type Verdicts } from './invariants.js';
-import { type Cluster, hasQuorum, Ledger } from './ledger.js';
-import { isExpected, Operator } from './operator.js';
-import { describeOperatorFault, isAction, type OperatorFault, type OperatorPlan } from './plan.js';
-import { Repair } from './repair.js';
-import { isLogMissing, Server, type ServerListener } from './server.js';
+} from '../../../../../src/testing/replicas/world.ts';
+import { Clients } from './clients.ts';
+import { EXCUSES, type Excuse, OPERATOR_INVARIANTS, type OperatorInvariant, type Verdicts } from './invariants.ts';
+import { type Cluster, hasQuorum, Ledger } from './ledger.ts';
+import { isExpected, Operator } from './operator.ts';
+import { describeOperatorFault, isAction, type OperatorFault, type OperatorPlan } from './plan.ts';
+import { Repair } from './repair.ts';
+import { isLogMissing, Server, type ServerListener } from './server.ts';
 
 const SAMPLE_MS = 100;
 /** A replica that runs undisturbed beside a leader for this long has heard of it, and has had time to store that. */

@@ -1,0 +1,55 @@
+// What `schedules` and `trigger()` do on a bucket when the leader cannot serve them.
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { Pool } from '../../../../src/pool/index.ts';
+import { graftHere } from '../../../cli/graft-here.ts';
+import { closedAfterTest, ScheduledJobs } from '../../../cli/live/scheduled-jobs.ts';
+import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { BUCKET_BACKENDS, usePoolBackends } from '../../../support/pool-backends.ts';
+
+let server: JetstreamCluster;
+beforeAll(async () => {
+  server = await JetstreamCluster.start(1);
+});
+afterAll(() => server[Symbol.asyncDispose]());
+const backends = usePoolBackends(() => server.urls);
+
+describe.each(BUCKET_BACKENDS)('on %s', (backend) => {
+  const join = async (name: string) =>
+    closedAfterTest(await Pool.join({ name, ...backends.options(backend), promiseMs: 1_000 })).on(
+      'asyncError',
+      () => undefined,
+    );
+
+  async function withTenant(name: string) {
+    const [pool, job] = [await join(name), vi.fn()];
+    void pool.schedule({ name: 'digest', schedules: [{ id: 'acme', pattern: '* * * * * *' }] }, job);
+    await vi.waitFor(() => expect(job).toHaveBeenCalled(), 30_000);
+    return pool;
+  }
+
+  test('a tenant whose entry has become invalid is listed with its problem, and has its runs and its pause', async () => {
+    const pool = await withTenant('invalid');
+    pool.setSchedules('digest', [{ id: 'acme', pattern: '* * * * * *', timezone: 'Europe/Berlim' }]);
+    await vi.waitUntil(() => pool.status().schedules[0].counts.failing === 1, 30_000);
+    await pool.schedules.pause('digest.acme');
+    expect(await pool.schedules.runs('digest.acme')).not.toEqual([]);
+    expect(await pool.schedules.list()).toMatchObject([
+      { problem: expect.stringMatching(/Berlim/), pausedMs: expect.any(Number) },
+    ]);
+  });
+
+  test('the tenant of a drained member is not removed', async () => {
+    await (await withTenant('drained')).drain();
+    const words = ['schedules', 'remove', 'digest.acme', '--pool', 'drained', '--timeout', '1s'];
+    expect(await graftHere([...words, ...backends.flags(backend)])).toMatchObject({
+      stderr: expect.stringMatching(/still has it/),
+    });
+  });
+
+  test("trigger() waits for a member that has the schedule in a store of its own, beside the bucket's records", async () => {
+    const [web, jobs] = [await withTenant('restart'), new ScheduledJobs()];
+    const triggered = web.trigger('report');
+    jobs.add(await join('restart'), 'report');
+    expect(await triggered).toBeInstanceOf(Date);
+  });
+});
