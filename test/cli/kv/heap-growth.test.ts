@@ -38,10 +38,11 @@ test.each([
     import { limitYoungGeneration } from '${module}';
     limitYoungGeneration();
     globalThis.survivors = Array.from({ length: 30_000 }, (_, at) => Array(100).fill(at));
-    console.log(v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space').space_size);`;
-  const bytes = Number(
-    execFileSync(process.execPath, ['--input-type=module', '-e', program], { env: { NODE_OPTIONS } }),
-  );
+    const space = v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+    console.log(space.space_used_size + space.space_available_size);`;
+  // During incremental marking, the space exceeds its capacity by an amount that depends on the machine's speed.
+  const args = ['--no-incremental-marking', '--input-type=module', '-e', program];
+  const bytes = Number(execFileSync(process.execPath, args, { env: { NODE_OPTIONS } }));
   expect(bytes).toBeGreaterThan(0);
   expect(bytes > 8 * 1_048_576).toBe(grows);
 });
