@@ -11,12 +11,11 @@ const DEFAULT: Mode = { kind: 'default', voters: ['a', 'b', 'c'] };
 test('one Node node in default mode next to two plain peers reports them, and their leader keeps its term', async () => {
   await using cluster = await MixedCluster.start(3);
   onTestFailed(() => console.error(cluster.transcript()));
-  await Promise.all([cluster.startPlain(), cluster.startPlain()]);
-  const leader = await cluster.untilLed();
+  const leader = await cluster.startPlainLeader(1);
   const term = leader.leads;
   const stranger = await cluster.startNode('a', DEFAULT);
   await cluster.until('the plain peer is reported', () => stranger.errorCodes.has('PLAIN_GRAFT_PEER'));
-  const report = stranger.entries.find(({ kind }) => kind === 'error');
+  const report = stranger.errors.find(({ code }) => code === 'PLAIN_GRAFT_PEER');
   expect(report).toMatchObject({ message: expect.stringContaining('set interop: true') });
 
   // Several of its election timeouts.

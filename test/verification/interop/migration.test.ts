@@ -2,11 +2,11 @@
 import { readFile } from 'node:fs/promises';
 import { expect, onTestFailed, test, vi } from 'vitest';
 import { decodeLog } from '../../../src/election/storage/format.ts';
-import { withoutMachineDelays } from '../../support/machine-delays.ts';
+import { STURDY, withoutMachineDelays } from '../../support/machine-delays.ts';
 import { INTEROP, MixedCluster, type Mode } from './mixed-cluster.ts';
 import { PlainPeer } from './plain-peer.ts';
 
-/** A failover takes some 0.6 to 1.2 s, step 3 the start of three processes besides; the machine may be busy. */
+/** A failover takes some 1.4 s, step 3 the start of three processes besides; the machine may be busy. */
 const GAP_LIMIT_MS = 20_000;
 const IDS = ['a', 'b', 'c'];
 const DEFAULT: Mode = { kind: 'default', voters: IDS };
@@ -14,15 +14,14 @@ const DEFAULT: Mode = { kind: 'default', voters: IDS };
 test('three plain peers become three Node nodes, one by one, and then leave interop: two failovers, never two leaders', async () => {
   await using cluster = await MixedCluster.start(3);
   onTestFailed(() => console.error(cluster.transcript()));
-  await Promise.all(IDS.map(() => cluster.startPlain()));
-  const former = await cluster.untilLed();
+  const former = await cluster.startPlainLeader(2);
 
   // Step 1: the followers first, one at a time, each in interop mode.
   const followers = cluster.plainPeers.filter((peer) => peer !== former);
   expect(followers).toHaveLength(2);
   for (const [index, peer] of followers.entries()) {
     await cluster.stop(peer);
-    await cluster.startNode(IDS[index] ?? '', INTEROP);
+    await cluster.startNode(IDS[index] ?? '', INTEROP, { timings: STURDY });
     expect(await cluster.untilLed()).toBe(former);
   }
   expect(cluster.gapsMs()).toEqual([]);
@@ -32,7 +31,7 @@ test('three plain peers become three Node nodes, one by one, and then leave inte
   await vi.waitUntil(async () => !decodeLog(await readFile(newest), newest).isNew, { timeout: GAP_LIMIT_MS });
   await cluster.stop(former);
   await cluster.untilLed();
-  await cluster.startNode('c', INTEROP);
+  await cluster.startNode('c', INTEROP, { timings: STURDY });
   await cluster.untilLed();
   expect(cluster.running.some((process) => process instanceof PlainPeer)).toBe(false);
   expect(cluster.gapsMs()).toHaveLength(1);
@@ -42,7 +41,7 @@ test('three plain peers become three Node nodes, one by one, and then leave inte
   expect(cluster.gapsMs()).toHaveLength(1);
   await Promise.all(cluster.nodes.map((node) => cluster.stop(node)));
   expect(cluster.running).toEqual([]);
-  const nodes = await Promise.all(IDS.map((id) => cluster.startNode(id, DEFAULT)));
+  const nodes = await Promise.all(IDS.map((id) => cluster.startNode(id, DEFAULT, { timings: STURDY })));
   const leader = await cluster.untilLed();
   expect(cluster.gapsMs()).toHaveLength(2);
   expect(Math.max(...cluster.gapsMs())).toBeLessThan(GAP_LIMIT_MS);

@@ -8,7 +8,7 @@ import type { Timings } from '../../../src/index.ts';
 import { type Sighting, spansOfAnswers, violations } from '../processes/history.ts';
 import { Member } from '../processes/member.ts';
 import { transcript } from '../processes/transcript.ts';
-import { PlainPeer } from './plain-peer.ts';
+import { type PlainGraftOptions, PlainPeer } from './plain-peer.ts';
 
 /** Generous: a cluster leads after some 1.5 s, but the machine may be busy. */
 const LIMIT_MS = 30_000;
@@ -32,9 +32,7 @@ interface NodeStart extends ProcessStart {
   readonly timings?: Partial<Timings>;
 }
 
-interface PlainStart extends ProcessStart {
-  readonly position?: number;
-}
+interface PlainStart extends ProcessStart, Pick<PlainGraftOptions, 'position' | 'isPatient'> {}
 
 /** Processes of both kinds, over one real nats-server of their own. */
 export class MixedCluster implements AsyncDisposable {
@@ -97,16 +95,22 @@ export class MixedCluster implements AsyncDisposable {
   }
 
   /** Starts a plain peer; its log is one of its own unless one is named. Resolves when it has joined. */
-  async startPlain({ log, position, servers = this.server.url }: PlainStart = {}): Promise<PlainPeer> {
+  async startPlain({ log, servers = this.server.url, ...rest }: PlainStart = {}): Promise<PlainPeer> {
     const name = `plain#${this.processes.length + 1}`;
     const peer = new PlainPeer(name, {
       ...{ cluster: CLUSTER, size: this.size, servers, log: this.logPath(log ?? name) },
-      ...(position !== undefined && { position }),
+      ...rest,
     });
     this.processes.push(peer);
     await this.until(`${name} has started`, () => peer.hasStarted || peer.isCrashed);
     if (peer.isCrashed) throw new Error(`${name} did not start\n${this.transcript()}`);
     return peer;
+  }
+
+  /** Starts plain peers of which only the first campaigns, so that a delayed heartbeat causes no election. */
+  async startPlainLeader(followers: number): Promise<Process> {
+    await Promise.all(Array.from({ length: 1 + followers }, (_, index) => this.startPlain({ isPatient: index > 0 })));
+    return this.untilLed();
   }
 
   /** kill -9, and a look at the log that it leaves behind. */

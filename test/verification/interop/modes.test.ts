@@ -75,7 +75,7 @@ async function startBesidePlainLeader(cluster: MixedCluster, terms: Readonly<Rec
   for (const [name, term] of Object.entries(terms)) {
     await writeFile(cluster.logPath(name), encodeLog({ term, votedFor: undefined }));
   }
-  const peers = [await cluster.startPlain({ log: 'one' }), await cluster.startPlain({ log: 'two' })];
+  const peers = [await cluster.startPlain({ log: 'one' }), await cluster.startPlain({ log: 'two', isPatient: true })];
   const leader = await cluster.untilLed();
   for (const peer of peers) if (peer !== leader) await cluster.stop(peer);
   const nodes = await Promise.all([cluster.startNode('a', DEFAULT), cluster.startNode('b', DEFAULT)]);

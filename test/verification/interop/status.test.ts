@@ -5,8 +5,7 @@ import { CLUSTER, INTEROP, MixedCluster } from './mixed-cluster.ts';
 
 test('graft status names a plain peer that leads, and reports its death before the follower has noticed it', async () => {
   await using cluster = await MixedCluster.start(3);
-  await Promise.all([cluster.startPlain(), cluster.startPlain()]);
-  await cluster.untilLed();
+  await cluster.startPlainLeader(1);
   await cluster.startNode('a', INTEROP, { timings: { electionTimeoutMinMs: 2_000, electionTimeoutMaxMs: 2_500 } });
   const leader = await cluster.untilLed();
   const status = () => graftHere(['status', '--cluster', CLUSTER, '--server', cluster.server.url]);
