@@ -40,7 +40,7 @@ const longAtAnySpeed = [
   'test/replica/members/{hazards,mutants}.long.test.ts',
   'test/verification/{model,replica-model,simulation/command}/*.long.test.ts',
 ];
-/** These run the listings and examples of the manual. With `--all`, they also run those of the last release (test/docs/pages.ts). */
+/** These run the listings and examples of the manual. For a release, they also run those of the last one (test/docs/pages.ts). */
 const releasedManual = [
   'test/docs/{backup-program,cli,client,examples,pools,replica}.live.full.test.ts',
   'test/docs/{programs.full,readme.live}.test.ts',
@@ -52,12 +52,14 @@ const releasedManual = [
 ];
 /** These need Go: `npm run test:interop`. */
 const withGo = 'test/verification/interop/**';
-/** Trial runs of benchmarks and development tools, searches for mutants, and fault matrices. `--ci` leaves them out. */
+/** Trial runs of benchmarks and tools, searches for mutants, fault matrices, and the largest pools. `--ci` leaves them out. */
 const releaseOnly = [
   'test/bench/{command-line.live.full,every-benchmark.long}.test.ts',
+  'test/cli/live/large-pool-dashboard.long.test.ts',
   'test/demo/*.long.test.ts',
-  'test/kv/client/write-ids-matrix.long.test.ts',
+  'test/kv/client/{generated/gateways,write-ids-matrix}.long.test.ts',
   'test/package/prepare.long.test.ts',
+  'test/pool/buckets/postgres/schedule-groups.long.test.ts',
   'test/verification/chaos/faults.long.test.ts',
   'test/verification/fuzz/canaries.long.test.ts',
   'test/verification/model/{replay,state-key,symmetry}.long.test.ts',
@@ -164,7 +166,7 @@ const projects = [
     ...waiting,
     name: 'long, released manual',
     env: { ...waiting.env, GRAFT_MANUAL: 'released' },
-    include: releasedManual,
+    include: runsReleaseChecks ? releasedManual : [],
     maxWorkers: 3,
   },
   { ...waiting, name: 'long, alone', include: longAlone, exclude: inNoProject, maxWorkers: 1 },
