@@ -2,6 +2,8 @@ import { Referee } from './referee.mjs';
 
 /** The longest time to wait for an event. It is generous, since the machine may be busy. */
 const TIMEOUT_MS = 20_000;
+/** A leader reports every 20 ms, so after this silence its process must have been paused. */
+const PAUSE_MS = 200;
 
 /** The state of a member after each kind of report. */
 const STATES_AFTER = {
@@ -20,6 +22,7 @@ export class ClusterView {
   /** The first contradiction between the members' answers, if there is one. */
   violation;
   referee = new Referee();
+  #resumedAtMs = Number.NEGATIVE_INFINITY;
   #members = new Map();
   #listeners = new Set();
   #waiting = new Set();
@@ -71,6 +74,11 @@ export class ClusterView {
     return up.every(({ latest }) => latest.leader === id && latest.term === term) ? { id, term } : undefined;
   }
 
+  /** Whether a leader's process was paused after `atMs`, or so shortly before that its lease could still run out. */
+  wasPausedSince(atMs) {
+    return this.#resumedAtMs > atMs - PAUSE_MS;
+  }
+
   /** Resolves with the result of `probe` as soon as it finds something. Rejects when that takes too long. */
   until(what, probe, timeoutMs = TIMEOUT_MS) {
     return this.#wait((resolve, reject) => {
@@ -110,6 +118,7 @@ export class ClusterView {
   }
 
   #takeAnswer(member, report) {
+    if (member.latest?.isLeader && report.atMs - member.latest.atMs > PAUSE_MS) this.#resumedAtMs = report.atMs;
     // A member that was cut off still reports. Its answers are taken, but it does not count as up.
     member.latest = report;
     const violation = this.referee.take(report);

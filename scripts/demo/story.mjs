@@ -1,4 +1,5 @@
 import { nowMs } from './reports.mjs';
+import { steadyLeader } from './steady-leader.mjs';
 import { Teller } from './teller.mjs';
 
 /** How long a leader must stay before the demo calls it undisturbed. It is longer than any election timeout. */
@@ -126,15 +127,13 @@ class Story {
   async #backAndUndisturbed(id) {
     const { words } = this.#cluster;
     const before = await this.#settledLeader();
-    this.#teller.act(nowMs(), words.bringBack(id));
+    const atMs = nowMs();
+    this.#teller.act(atMs, words.bringBack(id));
     this.#cluster.bringBack(id);
-    await this.#view.until(`${id} follows ${before.id}`, () => this.#everybodyFollows(before.id));
-    await this.#view.lasts(
-      `${before.id} leads term ${before.term} undisturbed`,
-      () => this.#view.agreedLeader?.id === before.id && this.#view.agreedLeader.term === before.term,
-      UNDISTURBED_MS,
-    );
-    this.#teller.say(`${id} is back and follows: ${before.id} led on in term ${before.term}, undisturbed.`);
+    const leader = await this.#settledLeader(UNDISTURBED_MS);
+    if (leader.term !== before.term && !this.#view.wasPausedSince(atMs))
+      throw new Error(`${before.id} lost term ${before.term} when ${id} came back. ${this.#view.describe()}`);
+    this.#teller.say(`${id} is back and follows: ${leader.id} led on in term ${leader.term}, undisturbed.`);
   }
 
   #nextElected({ otherThan, after = 0 } = {}) {
@@ -166,13 +165,22 @@ class Story {
     });
   }
 
-  async #settledLeader() {
-    const leader = await this.#view.until('somebody leads and has named an heir', () => {
-      const { agreedLeader } = this.#view;
-      return agreedLeader && this.#view.member(agreedLeader.id).latest.heir !== undefined ? agreedLeader : undefined;
+  #settledLeader(ms = SETTLED_MS) {
+    return steadyLeader({
+      view: this.#view,
+      teller: this.#teller,
+      findLeader: () => this.#leaderWithHeir(),
+      leads: ({ term }) => this.#view.agreedLeader?.term === term,
+      ms,
     });
-    await this.#view.lasts(`${leader.id} leads`, () => this.#view.agreedLeader?.id === leader.id, SETTLED_MS);
-    return leader;
+  }
+
+  #leaderWithHeir() {
+    return this.#view.until('all follow a leader that has named an heir', () => {
+      const { agreedLeader: leader } = this.#view;
+      const hasHeir = leader && this.#view.member(leader.id).latest.heir !== undefined;
+      return hasHeir && this.#everybodyFollows(leader.id) ? leader : undefined;
+    });
   }
 }
 

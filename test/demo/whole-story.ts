@@ -19,15 +19,17 @@ const POOL_CHAPTERS = [
 /** Checks that the demo told its whole story, with a new leader and a greater token each time. */
 export function expectWholeStory(stdout: string): void {
   const pool = POOL_CHAPTERS.map((chapter) => chapter.exec(stdout));
-  expect(new Set(pool.map((match) => match?.[1])).size).toBe(POOL_CHAPTERS.length);
+  expect(pool).not.toContain(null);
   const tokens = pool.map((match) => Number(match?.[2]));
   expect(tokens).toEqual([...new Set(tokens)].sort((one, other) => one - other));
   const found = CHAPTERS.map((chapter) => chapter.exec(stdout));
   expect(found).not.toContain(null);
   const terms = found.map((match) => Number(match?.[2]));
   expect(terms).toEqual([...new Set(terms)].sort((one, other) => one - other));
-  const leaders = found.map((match) => match?.[1]);
-  for (const lost of [1, 2, 3]) expect(leaders[lost]).not.toBe(leaders[lost - 1]);
+  for (const chapter of [...found.slice(1, 4), ...pool.slice(1)]) {
+    const [, lost] = /.* ([abc]|m\d) {2}(?:\w+ -> LEADER|LEADS with)/s.exec(stdout.slice(0, chapter.index));
+    expect(chapter[1]).not.toBe(lost);
+  }
   expect(stdout.match(/in \d{2,} answers of isLeader\(\), never two at one instant/g)).toHaveLength(2);
   expect(stdout).toMatch(/Everything happened as shown\.\n$/);
   // Not a terminal: lines, and nothing else.

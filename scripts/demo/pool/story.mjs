@@ -1,4 +1,5 @@
 import { nowMs } from '../reports.mjs';
+import { steadyLeader } from '../steady-leader.mjs';
 import { Teller } from '../teller.mjs';
 
 /** How long a leader must stay before the demo calls it undisturbed. It is longer than a lease grant. */
@@ -19,10 +20,10 @@ export async function tellPoolStory({ pool, view, screen }) {
   screen.showLive(() => `  ${view.describe()}`);
 
   const story = new PoolStory({ pool, view, teller });
-  const first = await story.instancesJoin();
-  const second = await story.instanceIsReplaced(first);
-  const third = await story.leaderIsLost(second);
-  await story.voterIsLost(third);
+  await story.instancesJoin();
+  await story.instanceIsReplaced();
+  await story.leaderIsLost();
+  await story.voterIsLost();
   screen.showLive(() => undefined);
   teller.end();
 }
@@ -43,39 +44,50 @@ class PoolStory {
     const startedAtMs = nowMs();
     const election = this.#nextElected();
     for (const id of [...this.#pool.voters, 'm1', 'm2', 'm3']) this.#pool.start(id);
-    return await this.#elected('first election', startedAtMs, election);
+    await this.#elected('first election', startedAtMs, election);
   }
 
-  async instanceIsReplaced(leader) {
+  async instanceIsReplaced() {
     await this.#teller.chapter('A deployment: a new instance joins, and the leader shuts down');
     const joined = this.#view.next('m4 joins', ({ kind, id }) => kind === 'started' && id === 'm4');
     this.#pool.start('m4');
     await joined;
+    const { id: leader } = await this.#leader();
     const election = this.#nextElected();
     const atMs = this.#pool.retire(leader);
     this.#teller.act(atMs, this.#pool.words.retire(leader));
-    return await this.#elected('handover', atMs, election);
+    await this.#elected('handover', atMs, election);
   }
 
-  async leaderIsLost(leader) {
+  async leaderIsLost() {
     await this.#teller.chapter('The leading instance is lost');
+    const { id: leader } = await this.#leader();
     const election = this.#nextElected();
     const atMs = this.#pool.cutOff(leader);
     this.#teller.act(atMs, this.#pool.words.cutOff(leader));
-    return await this.#elected('failover', atMs, election);
+    await this.#elected('failover', atMs, election);
   }
 
-  async voterIsLost(leader) {
+  async voterIsLost() {
     await this.#teller.chapter('A voter is lost: two of three are enough');
-    const { term } = this.#view.member(leader).latest;
     const [voter] = this.#pool.voters;
     this.#teller.act(this.#pool.cutOff(voter), this.#pool.words.cutOff(voter));
-    const leadsOn = () => {
-      const { latest } = this.#view.member(leader);
-      return latest.isLeader && latest.term === term;
-    };
-    await this.#view.lasts(`${leader} leads on`, leadsOn, UNDISTURBED_MS);
-    this.#teller.say(`${leader} led on, undisturbed. With one more voter lost, nobody would lead.`);
+    const { id } = await steadyLeader({
+      view: this.#view,
+      teller: this.#teller,
+      findLeader: () => this.#leader(),
+      leads: ({ term }) => this.#currentLeader()?.term === term,
+      ms: UNDISTURBED_MS,
+    });
+    this.#teller.say(`${id} led on, undisturbed. With one more voter lost, nobody would lead.`);
+  }
+
+  #currentLeader() {
+    return this.#view.up.find(({ latest }) => latest.isLeader)?.latest;
+  }
+
+  #leader() {
+    return this.#view.until('an instance leads', () => this.#currentLeader());
   }
 
   #nextElected() {
@@ -85,6 +97,5 @@ class PoolStory {
   async #elected(name, sinceMs, election) {
     const { id, term, atMs } = await election;
     this.#teller.result(name, `${id} leads with token ${term}`, atMs - sinceMs);
-    return id;
   }
 }
