@@ -130,9 +130,8 @@ class Story {
     const atMs = nowMs();
     this.#teller.act(atMs, words.bringBack(id));
     this.#cluster.bringBack(id);
+    this.#teller.expectSameLeader({ ...before, atMs }, await this.#leaderWithHeir());
     const leader = await this.#settledLeader(UNDISTURBED_MS);
-    if (leader.term !== before.term && !this.#view.wasPausedSince(atMs))
-      throw new Error(`${before.id} lost term ${before.term} when ${id} came back. ${this.#view.describe()}`);
     this.#teller.say(`${id} is back and follows: ${leader.id} led on in term ${leader.term}, undisturbed.`);
   }
 

@@ -36,6 +36,14 @@ export class Teller {
     this.#screen.line(`     =>   ${text}`);
   }
 
+  /** Throws if the leader of `before.atMs` has lost its term, unless the machine has paused it since. */
+  expectSameLeader(before, now) {
+    if (now.term === before.term) return;
+    if (!this.#view.wasPausedSince(before.atMs))
+      throw new Error(`${before.id} lost term ${before.term} without a pause. ${this.#view.describe()}`);
+    this.say(`This machine paused ${before.id}, which therefore lost its lease.`);
+  }
+
   /** Prints the result of a chapter, and the time that it took. */
   result(name, text, tookMs) {
     this.#times.push({ name, text, tookMs });

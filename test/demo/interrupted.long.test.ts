@@ -1,4 +1,4 @@
-// `npm run demo` that is interrupted, or finds no nats-server: it says so, and leaves nothing behind.
+// `npm run demo` that is paused or interrupted, or finds no nats-server: it says so, and leaves nothing behind.
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
 import { DemoProcess } from './demo-process.ts';
@@ -6,31 +6,39 @@ import { expectWholeStory } from './whole-story.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
-/** Stops a process for longer than a lease, while the demo watches that a returning member disturbs nobody. */
-async function pauseDuringWatch(demo: DemoProcess, which: 'leader' | 'server'): Promise<void> {
-  const [, leader] = await demo.prints(/is started again.*? follows ([abc]) in term/s);
-  const [, pid] = await demo.prints(
-    new RegExp(which === 'leader' ? ` ${leader} {2}started, pid (\\d+)` : 'pid (\\d+)'),
-  );
+/** Stops the last process whose pid `pattern` finds in the output, for longer than any lease of the demo. */
+async function pause(demo: DemoProcess, pattern: string): Promise<void> {
+  const [, pid] = await demo.prints(new RegExp(`.*${pattern}pid (\\d+)`, 's'));
   process.kill(Number(pid), 'SIGSTOP');
-  await setTimeout(700);
+  await setTimeout(1500);
   process.kill(Number(pid), 'SIGCONT');
 }
+
+const SERVER = 'nats://\\S+ ';
+const MEMBER_IS_BACK = /is started again.*? follows ([abc]) in term/s;
 
 describe('npm run demo', () => {
   test('if the machine pauses the leader for longer than its lease, it says so and watches the next one', async () => {
     await using demo = new DemoProcess();
-    await pauseDuringWatch(demo, 'leader');
+    const [, leader] = await demo.prints(MEMBER_IS_BACK);
+    await pause(demo, ` ${leader} {2}started, `);
     expect(await demo.end(), demo.stdout + demo.stderr).toBe(0);
-    expect(demo.stdout).toMatch(/This machine paused [abc]/);
+    expect(demo.stdout).toContain(`This machine paused ${leader}`);
     expectWholeStory(demo.stdout);
   });
 
-  test('a leader that loses its lease without having been paused fails it', async () => {
+  test.each([
+    ['a member starts again', /is started again/],
+    ['a member is back', MEMBER_IS_BACK],
+    ['an instance joins the pool', /2\. A deployment/],
+  ])('it fails if a leader that was not paused loses its lease when %s', async (_when, moment) => {
     await using demo = new DemoProcess();
-    await pauseDuringWatch(demo, 'server');
+    await demo.prints(moment);
+    await pause(demo, SERVER);
     expect(await demo.end()).toBe(1);
-    expect(demo.stderr).toContain('The demo FAILED');
+    expect(demo.stderr).toMatch(
+      /The demo FAILED: \w+ (lost term \d+ without a pause|leads term \d+, and that did not last)/,
+    );
   });
 
   test('without a nats-server it says why it goes on in memory, and SIGTERM ends it', async () => {

@@ -30,6 +30,9 @@ export function expectWholeStory(stdout: string): void {
     const [, lost] = /.* ([abc]|m\d) {2}(?:\w+ -> LEADER|LEADS with)/s.exec(stdout.slice(0, chapter.index));
     expect(chapter[1]).not.toBe(lost);
   }
+  // After a pause, a former leader may be elected again.
+  if (!stdout.includes('This machine paused'))
+    expect(new Set(pool.map(([, leader]) => leader)).size).toBe(POOL_CHAPTERS.length);
   expect(stdout.match(/in \d{2,} answers of isLeader\(\), never two at one instant/g)).toHaveLength(2);
   expect(stdout).toMatch(/Everything happened as shown\.\n$/);
   // Not a terminal: lines, and nothing else.

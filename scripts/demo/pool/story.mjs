@@ -20,10 +20,10 @@ export async function tellPoolStory({ pool, view, screen }) {
   screen.showLive(() => `  ${view.describe()}`);
 
   const story = new PoolStory({ pool, view, teller });
-  await story.instancesJoin();
-  await story.instanceIsReplaced();
-  await story.leaderIsLost();
-  await story.voterIsLost();
+  const first = await story.instancesJoin();
+  const second = await story.instanceIsReplaced(first);
+  const third = await story.leaderIsLost(second);
+  await story.voterIsLost(third);
   screen.showLive(() => undefined);
   teller.end();
 }
@@ -44,32 +44,33 @@ class PoolStory {
     const startedAtMs = nowMs();
     const election = this.#nextElected();
     for (const id of [...this.#pool.voters, 'm1', 'm2', 'm3']) this.#pool.start(id);
-    await this.#elected('first election', startedAtMs, election);
+    return await this.#elected('first election', startedAtMs, election);
   }
 
-  async instanceIsReplaced() {
+  async instanceIsReplaced(elected) {
     await this.#teller.chapter('A deployment: a new instance joins, and the leader shuts down');
     const joined = this.#view.next('m4 joins', ({ kind, id }) => kind === 'started' && id === 'm4');
     this.#pool.start('m4');
     await joined;
-    const { id: leader } = await this.#leader();
+    const leader = await this.#stillLeading(elected);
     const election = this.#nextElected();
     const atMs = this.#pool.retire(leader);
     this.#teller.act(atMs, this.#pool.words.retire(leader));
-    await this.#elected('handover', atMs, election);
+    return await this.#elected('handover', atMs, election);
   }
 
-  async leaderIsLost() {
+  async leaderIsLost(elected) {
     await this.#teller.chapter('The leading instance is lost');
-    const { id: leader } = await this.#leader();
+    const leader = await this.#stillLeading(elected);
     const election = this.#nextElected();
     const atMs = this.#pool.cutOff(leader);
     this.#teller.act(atMs, this.#pool.words.cutOff(leader));
-    await this.#elected('failover', atMs, election);
+    return await this.#elected('failover', atMs, election);
   }
 
-  async voterIsLost() {
+  async voterIsLost(elected) {
     await this.#teller.chapter('A voter is lost: two of three are enough');
+    await this.#stillLeading(elected);
     const [voter] = this.#pool.voters;
     this.#teller.act(this.#pool.cutOff(voter), this.#pool.words.cutOff(voter));
     const { id } = await steadyLeader({
@@ -80,6 +81,13 @@ class PoolStory {
       ms: UNDISTURBED_MS,
     });
     this.#teller.say(`${id} led on, undisturbed. With one more voter lost, nobody would lead.`);
+  }
+
+  /** The id of the instance that was elected last, or of its successor if the machine has paused it. */
+  async #stillLeading(elected) {
+    const leader = await this.#leader();
+    this.#teller.expectSameLeader(elected, leader);
+    return leader.id;
   }
 
   #currentLeader() {
@@ -97,5 +105,6 @@ class PoolStory {
   async #elected(name, sinceMs, election) {
     const { id, term, atMs } = await election;
     this.#teller.result(name, `${id} leads with token ${term}`, atMs - sinceMs);
+    return { id, term, atMs };
   }
 }
