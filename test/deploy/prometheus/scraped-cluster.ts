@@ -106,6 +106,8 @@ async function startMember(name: string, id: string, network: MemoryNetwork): Pr
     id,
     rpc: new MockRpcDriver(network),
     log: new MemoryLog(),
+    // With a short lease, a busy machine would cause EVENT_LOOP_BLOCKED errors.
+    timings: 'relaxed',
   });
   // Gives the node the metrics of a replica. test/verification/replica-worlds/status.full.test.ts has their real values.
   const status = node.status.bind(node);
