@@ -1,5 +1,5 @@
 /** The version of this package, as nodes tell it; a test holds it equal to package.json. */
-export const VERSION = '3.0.0';
+export const VERSION = '4.0.0';
 
 /**
  * Describes a process that is too old to run beside this release, if it is. The text leaves out its version, since

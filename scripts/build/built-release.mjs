@@ -10,8 +10,8 @@ import { madeOnce } from './made-once.mjs';
 
 const project = join(import.meta.dirname, '../..');
 
-/** Release 2.0, the only one from which a cluster upgrades node by node. */
-const COMMIT = '948196f7';
+/** Release 3.0, the only one from which a cluster upgrades node by node. */
+const COMMIT = '53d26475';
 
 /**
  * Builds the release with its own lock file and build script, once for each checkout.
