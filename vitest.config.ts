@@ -1,7 +1,6 @@
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { repetitions } from './scripts/check/repetitions.mjs';
-import { commitId } from './test/support/commit.ts';
 import { runsReleaseChecks } from './test/support/rounds.ts';
 import { SHORT_LIVED } from './test/support/short-lived.ts';
 
@@ -111,8 +110,6 @@ const v8Flags = [
   '--invocation-count-for-turbofan=30000',
 ];
 
-const env = { GRAFT_PROPERTY_SEED: process.env['GRAFT_PROPERTY_SEED'] ?? commitId()?.slice(0, 7) ?? '1' };
-
 /** A passing test gets a line of its own only if it is slow enough to belong in a long file. */
 const slowTestThreshold = 10_000;
 
@@ -130,7 +127,6 @@ const common = {
 
 const computing = {
   ...common,
-  env,
   // The default would leave one processor idle.
   maxWorkers: '100%',
   execArgv: [...v8Flags, '--import', './test/verification/model/open-names.ts'],
@@ -140,7 +136,7 @@ const computing = {
 
 const waiting = {
   ...common,
-  env: { ...env, NODE_OPTIONS: `${SHORT_LIVED} ${process.env['NODE_OPTIONS'] ?? ''}` },
+  env: { NODE_OPTIONS: `${SHORT_LIVED} ${process.env['NODE_OPTIONS'] ?? ''}` },
   testTimeout: 60_000,
 };
 

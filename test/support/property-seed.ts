@@ -1,5 +1,5 @@
-// Runs before each test file (vitest.config.ts). The commit decides the cases of property tests, as it does the seeds of
-// the simulation. Each commit tries new ones, and a failure in CI can be reproduced by checking that commit out.
+// Runs before each test file (vitest.config.ts). Property tests try the same cases for every commit, so that an old, rare
+// fault cannot fail an unrelated change. `.ci/run --release` draws another seed each time.
 import * as fc from 'fast-check';
 
-fc.configureGlobal({ seed: Number.parseInt(process.env['GRAFT_PROPERTY_SEED'] ?? '1', 16) });
+fc.configureGlobal({ seed: Number(process.env['GRAFT_PROPERTY_SEED'] ?? 1) });

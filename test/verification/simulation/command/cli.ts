@@ -4,15 +4,14 @@ import { commitId } from '../../../support/commit.ts';
 import { type Command, EXIT, parseCommand, UsageError } from './arguments.ts';
 import { bugTable } from './bug-table.ts';
 import { COMMAND, SCENARIOS, type ScenarioName } from './scenarios.ts';
-import { ciSeeds } from './seeds.ts';
 import { type SweepOptions, sweep } from './sweep.ts';
-import { neverHappened, progressLine, summary, type Tally } from './tally.ts';
+import { MANY_WORLDS, neverHappened, progressLine, summary, type Tally } from './tally.ts';
 
 const HELP = `${COMMAND} --seeds 10000        runs the seeds 1 to 10000; --from N starts at another one
 ${COMMAND} --seed N             runs one seed; --trace prints every event, --until STEP stops early,
                                          --keep 3,7,9 injects only these faults, --shrink finds the fewest that fail
 ${COMMAND} --bugs               checks that every mutant is caught; --bug NAME checks one
-${COMMAND} --ci                 runs a fixed range of seeds, and a range derived from the commit
+${COMMAND} --ci                 runs a fixed range of seeds, and checks that runs are deterministic
 
 --pools          simulates pools on voters instead of nodes
 --replicas       simulates the replicas of a map
@@ -39,6 +38,7 @@ Exit codes: 0 passed, 1 safety violation, 2 liveness violation, 3 crash, 4 usage
 
 /** The number of failures that are run again, shrunk and printed. */
 const MAX_PRINTED = 3;
+const CI_SEEDS = [{ from: 1, count: MANY_WORLDS }];
 /** The number of seeds that are run twice and compared, byte for byte. */
 const COMPARED_SEEDS = 20;
 const PROGRESS_EVERY_MS = 2_000;
@@ -66,7 +66,7 @@ async function dispatch(command: Command, print: Print): Promise<number> {
     case 'sweep':
       return await runMany({ ranges: [{ from: command.from, count: command.seeds }] }, command, print);
     case 'ci': {
-      const { ciSeeds: ranges = ciSeeds(commitId()), comparedSeeds = COMPARED_SEEDS } = SCENARIOS[command.worlds];
+      const { ciSeeds: ranges = CI_SEEDS, comparedSeeds = COMPARED_SEEDS } = SCENARIOS[command.worlds];
       return await runMany({ ranges, comparedSeeds }, command, print);
     }
     case 'bugs':

@@ -3,8 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { NODE_COVERAGE } from '../conditions/node-coverage.ts';
 import { EXIT } from './arguments.ts';
 import { conclude } from './cli.ts';
-import { ciSeeds } from './seeds.ts';
-import { EMPTY_TALLY } from './tally.ts';
+import { EMPTY_TALLY, MANY_WORLDS } from './tally.ts';
 
 const NAMES = NODE_COVERAGE.map(({ name }) => name);
 const RARE = 'a vote is given again after a restart';
@@ -18,9 +17,6 @@ async function ended(worlds: number, ...missing: readonly string[]): Promise<{ c
   return { code, output: lines.join('\n') };
 }
 
-const [fixed] = ciSeeds(undefined);
-const ofCi = fixed?.count ?? 0;
-
 describe('what has to happen sometimes', () => {
   test('is there by its name, the rare and the common one', () => {
     expect(NAMES).toEqual(expect.arrayContaining([RARE, COMMON]));
@@ -29,7 +25,7 @@ describe('what has to happen sometimes', () => {
   test.each(NAMES.filter((name) => name !== RARE && name !== 'a newer term deposes a leader'))(
     'fails the fixed seeds of --ci when it never did: %s',
     async (name) => {
-      const { code, output } = await ended(ofCi, name);
+      const { code, output } = await ended(MANY_WORLDS, name);
       expect(code).toBe(EXIT.idle);
       expect(output).toBe(`IDLE    in 1500 worlds these never happened: ${name}`);
     },
@@ -41,8 +37,8 @@ describe('what has to happen sometimes', () => {
   });
 
   test('is not asked of a few worlds, and a run that has seen all of it passes', async () => {
-    expect((await ended(ofCi - 1, COMMON)).code).toBe(EXIT.passed);
-    expect((await ended(ofCi)).code).toBe(EXIT.passed);
+    expect((await ended(MANY_WORLDS - 1, COMMON)).code).toBe(EXIT.passed);
+    expect((await ended(MANY_WORLDS)).code).toBe(EXIT.passed);
     expect((await ended(1_000_000)).code).toBe(EXIT.passed);
   });
 });
