@@ -124,7 +124,7 @@ async function checkPoolService(user, env) {
   const ids = ['v1', 'v2', 'v3'];
   await user.node(GRAFT, 'init', ...ids.map((id) => `./${id}`));
   const voters = ids.map((id) =>
-    start(user, GRAFT, env, ['voters', '--id', id, '--voters', ids.join(','), '--dir', `./${id}`]),
+    start(user, GRAFT, env, ['voters', '--id', id, '--voters', ids.join(','), '--dir', `./${id}`, '--promise', '3s']),
   );
   await endingAll(voters, () => checkCopies(user, 'out/fastify-pool-service.js', env));
 }

@@ -5,6 +5,7 @@ import { MemoryJournal, Pool, Voter } from '../../src/pool/index.ts';
 import { NatsRpcDriver } from '../../src/transport/nats/index.ts';
 import { graftHere } from '../cli/graft-here.ts';
 import { JetstreamCluster } from '../support/jetstream-cluster.ts';
+import { STURDY_PROMISE_MS } from '../support/machine-delays.ts';
 import { POOL_BACKENDS, usePoolBackends } from '../support/pool-backends.ts';
 import { Link } from '../verification/chaos/link.ts';
 import { Job } from './pool-sim.ts';
@@ -23,7 +24,13 @@ beforeAll(async () => {
     ] }`,
   );
   const rpc = new NatsRpcDriver({ servers: server.urls });
-  voter = await Voter.start({ id: 'v1', voters: ['v1'], directory: new MemoryJournal(), rpc, promiseMs: 1_000 });
+  voter = await Voter.start({
+    id: 'v1',
+    voters: ['v1'],
+    directory: new MemoryJournal(),
+    rpc,
+    promiseMs: STURDY_PROMISE_MS,
+  });
 });
 afterAll(async () => {
   await voter.close();
@@ -41,7 +48,8 @@ function poolOn(backend: string, suffix: string) {
     const connection = await connect({ servers: [...server.urls] });
     const link = await Link.open(member, backends.postgresPort);
     const bucket = backend === 'postgres' ? { postgres: backends.postgresUrl(link.port) } : { jetstream: connection };
-    const keeper = backend === 'voters' ? { rpc: new NatsRpcDriver(connection) } : { ...bucket, promiseMs: 1_000 };
+    const keeper =
+      backend === 'voters' ? { rpc: new NatsRpcDriver(connection) } : { ...bucket, promiseMs: STURDY_PROMISE_MS };
     const pool = await Pool.join({ name, member, ...keeper });
     pool.on('asyncError', ignore).lead('shared', work).catch(ignore);
     onTestFinished(() => pool.close().then(() => Promise.all([connection.close(), link[Symbol.asyncDispose]()])));

@@ -8,6 +8,7 @@ import { joinAndLead } from '../pool/buckets/jetstream/members.ts';
 import { PoolSim, VOTERS } from '../pool/pool-sim.ts';
 import { Cluster } from '../replica/members/cluster.ts';
 import { JetstreamCluster } from '../support/jetstream-cluster.ts';
+import { STURDY_PROMISE_MS } from '../support/machine-delays.ts';
 import { clockWithWrongDate } from '../support/settable-clock.ts';
 
 const HOUR_MS = 3_600_000;
@@ -52,7 +53,10 @@ describe.each([2 * HOUR_MS, -2 * HOUR_MS])('after a date that was wrong by %i ms
     const { clock, correct } = clockWithWrongDate(systemClock, errorMs);
     correct();
     const beforeMs = Date.now();
-    const { pool } = await joinAndLead({ name: 'p', jetstream: { servers: server.urls }, promiseMs: 600, clock }, 'e');
+    const { pool } = await joinAndLead(
+      { name: 'p', jetstream: { servers: server.urls }, promiseMs: STURDY_PROMISE_MS, clock },
+      'e',
+    );
     const token = await vi.waitUntil(() => pool.fencingToken('e'), { timeout: 30_000 });
     expect(token).toBeGreaterThanOrEqual(beforeMs);
     expect(token).toBeLessThanOrEqual(Date.now());

@@ -96,7 +96,7 @@ test('a pool on voters loses its member, then one voter, another one, and NATS',
       '--dir',
       join(folder, `voter-${id}`),
       '--promise',
-      '1500ms',
+      '3s',
       '--server',
       server.url,
     );

@@ -10,7 +10,7 @@ vi.setConfig({ testTimeout: 180_000 });
 
 const VOTERS = ['v1', 'v2', 'v3'] as const;
 /** Long enough that a busy machine ends no lease. */
-const PROMISE = '1500ms';
+const PROMISE = '3s';
 
 let server: NatsServer;
 const folder = fileDirectory();

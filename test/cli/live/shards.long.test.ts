@@ -44,7 +44,7 @@ test.each(['voters', 'JetStream'])(
       return one;
     };
     for (const id of keeper === 'voters' ? ['v1', 'v2', 'v3'] : []) {
-      await start(['voters', '--id', id, '--voters', 'v1,v2,v3', '--dir', join(folder, id), '--promise', '1s']);
+      await start(['voters', '--id', id, '--voters', 'v1,v2,v3', '--dir', join(folder, id), '--promise', '3s']);
     }
     const where = ['run', '--pool', 'orders', ...(keeper === 'JetStream' ? ['--jetstream'] : [])];
     const copy = () => start([...where, '--shards', String(SHARDS), '--', 'sh', '-c', PROGRAM]);

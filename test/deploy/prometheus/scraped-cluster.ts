@@ -9,6 +9,7 @@ import { MemoryJournal, Pool, Voter } from '../../../src/pool/index.ts';
 import { MemoryNetwork } from '../../../src/testing/network/memory-network.ts';
 import { MockRpcDriver } from '../../../src/testing/network/mock-rpc-driver.ts';
 import { type Samples, samplesOf } from '../../metrics/exposition.ts';
+import { STURDY_PROMISE_MS } from '../../support/machine-delays.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 /** Has a sample in every metric of schedules. schedules.long.test.ts scrapes real ones. */
@@ -38,7 +39,13 @@ class ScrapedPool implements AsyncDisposable {
     // A network for each, because a new voter starts no set while it hears a voter of another one.
     const rpc = new MockRpcDriver(new MemoryNetwork());
     const id = `v-${name}`;
-    const voter = await Voter.start({ id, voters: [id], directory: new MemoryJournal(), rpc });
+    const voter = await Voter.start({
+      id,
+      voters: [id],
+      directory: new MemoryJournal(),
+      rpc,
+      promiseMs: STURDY_PROMISE_MS,
+    });
     const member = await Pool.join({ name, rpc });
     void member.lead('nightly', ({ signal }) => {
       return new Promise((resolve) => signal.addEventListener('abort', () => resolve()));

@@ -9,7 +9,7 @@ await (await connection.jetstreamManager()).streams.add({ name: 'jobs', subjects
 
 const shards = ['acme', 'globex'];
 const handled: { readonly member: string; readonly job: string }[] = [];
-const join = (member: string) => Pool.join({ name: 'per-tenant', member, jetstream: connection, promiseMs: 1_000 });
+const join = (member: string) => Pool.join({ name: 'per-tenant', member, jetstream: connection });
 const lead = (pool: Pool) =>
   pool.lead(
     { name: 'tenant', shards },

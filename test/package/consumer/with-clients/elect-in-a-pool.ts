@@ -8,7 +8,14 @@ const [servers = '', folder = ''] = process.argv.slice(2);
 const rpc = new NatsRpcDriver({ servers });
 const voters = await Promise.all(
   ['v1', 'v2', 'v3'].map((id) =>
-    Voter.start({ id, voters: ['v1', 'v2', 'v3'], initialClusterState: 'new', directory: join(folder, id), rpc }),
+    Voter.start({
+      id,
+      voters: ['v1', 'v2', 'v3'],
+      initialClusterState: 'new',
+      directory: join(folder, id),
+      rpc,
+      promiseMs: 3_000,
+    }),
   ),
 );
 const copies = await Promise.all([1, 2, 3].map(() => Pool.join({ name: 'consumer', rpc })));

@@ -11,6 +11,7 @@ import { readPage } from '../../../docs/pages.ts';
 import { RunningService } from '../../../docs/running-service.ts';
 import { UserProject } from '../../../docs/user-project.ts';
 import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { STURDY_PROMISE_MS } from '../../../support/machine-delays.ts';
 import { REPEATED_SIGNALS } from '../../../support/repeated-signals.ts';
 import { scratchDirectory } from '../../../support/temporary-files.ts';
 import { joinAndLead, watchLeases } from './members.ts';
@@ -29,7 +30,13 @@ async function serve(config) {
 
 const store = async (more = '') => `jetstream { store_dir: "${scratchDirectory()}"\n${more} }\n`;
 const optionsFor = (server, options = {}) => {
-  return { name: 'orders', jetstream: { servers: server.url }, promiseMs: 1_000, logger: QUIET, ...options };
+  return {
+    name: 'orders',
+    jetstream: { servers: server.url },
+    promiseMs: STURDY_PROMISE_MS,
+    logger: QUIET,
+    ...options,
+  };
 };
 const member = (server, options) => joinAndLead(optionsFor(server, options), 'nightly');
 const untilLeads = ({ pool }) => vi.waitFor(() => expect(pool.isLeader('nightly')).toBe(true), LIMIT);

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { electionKey } from '../../../../src/pool/wire/bucket-json.ts';
 import { NatsLink } from '../../../../src/transport/nats/index.ts';
 import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { STURDY_PROMISE_MS } from '../../../support/machine-delays.ts';
 import { CLIENTS } from '../../../transport/nats/clients.ts';
 import { TcpProxy } from '../../../transport/nats/tcp-proxy.ts';
 import { joinAndLead } from './members.ts';
@@ -38,7 +39,9 @@ async function withTwoLeaders(title, sourceOf) {
     return member;
   };
   // Members that read a key of this founder need not wait for the leases of an earlier bucket.
-  const founders = await Promise.all(['nightly', 'other'].map((election) => elect({ promiseMs: 600 }, election)));
+  const founders = await Promise.all(
+    ['nightly', 'other'].map((election) => elect({ promiseMs: STURDY_PROMISE_MS }, election)),
+  );
   await Promise.all(founders.map(({ pool }) => pool.close()));
   const proxy = await TcpProxy.start(cluster.servers[0].port);
   onTestFinished(() => proxy[Symbol.asyncDispose]());

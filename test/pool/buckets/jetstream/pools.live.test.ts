@@ -3,6 +3,7 @@ import { connect } from 'nats';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { PoolOptions } from '../../../../src/pool/index.ts';
 import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { STURDY_PROMISE_MS } from '../../../support/machine-delays.ts';
 import { BUCKET_BACKENDS, usePoolBackends } from '../../../support/pool-backends.ts';
 import { joinAndLead, type Member } from './members.ts';
 
@@ -16,12 +17,12 @@ afterAll(() => server[Symbol.asyncDispose]());
 const backends = usePoolBackends(() => server.urls);
 
 const member = (options: Partial<PoolOptions>, backend = 'jetstream'): Promise<Member> =>
-  joinAndLead({ name: 'orders', ...backends.options(backend), promiseMs: 600, ...options }, 'nightly');
+  joinAndLead({ name: 'orders', ...backends.options(backend), promiseMs: STURDY_PROMISE_MS, ...options }, 'nightly');
 
 test.each(BUCKET_BACKENDS)(
   'on %s, one of three members leads; when it closes, another one leads at once, with a greater token',
   async (backend) => {
-    // The very first election of a pool waits for a promise, so a member with a short one holds it.
+    // The very first election of a pool waits for a promise, so a member with a shorter one holds it.
     const founder = await member({ name: 'closing' }, backend);
     await vi.waitFor(() => expect(founder.pool.isLeader('nightly')).toBe(true), LIMIT);
     await founder.pool.close();
@@ -54,8 +55,7 @@ test('when the connection of the leader breaks, it stops leading before another 
 });
 
 test('when the key of a living session vanishes, as on a server whose clock is weeks ahead, its member is elected again', async () => {
-  // The lease must not lapse by itself on a busy machine.
-  const first = await member({ name: 'vanished', promiseMs: 1_500 });
+  const first = await member({ name: 'vanished' });
   await vi.waitFor(() => expect(first.pool.isLeader('nightly')).toBe(true), LIMIT);
   const token = first.tokens.at(-1) ?? Number.NaN;
   const sessions = { filter: '$KV.graft-pools.vanished.sessions.>' };

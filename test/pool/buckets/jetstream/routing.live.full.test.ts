@@ -4,6 +4,7 @@ import { MemoryJournal, Pool, Voter } from '../../../../src/pool/index.ts';
 import { NatsRpcDriver } from '../../../../src/transport/nats/index.ts';
 import { graftHere } from '../../../cli/graft-here.ts';
 import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { STURDY_PROMISE_MS } from '../../../support/machine-delays.ts';
 import { POOL_BACKENDS, usePoolBackends } from '../../../support/pool-backends.ts';
 import { Tenants } from '../../member/tenants.ts';
 
@@ -15,7 +16,13 @@ let voter: Voter;
 beforeAll(async () => {
   server = await JetstreamCluster.start(1);
   const rpc = new NatsRpcDriver({ servers: server.urls });
-  voter = await Voter.start({ id: 'v1', voters: ['v1'], directory: new MemoryJournal(), rpc });
+  voter = await Voter.start({
+    id: 'v1',
+    voters: ['v1'],
+    directory: new MemoryJournal(),
+    rpc,
+    promiseMs: STURDY_PROMISE_MS,
+  });
 });
 afterAll(async () => {
   await voter.close();
@@ -30,7 +37,7 @@ describe.each(POOL_BACKENDS)('on %s', (backend) => {
     const keeper =
       backend === 'voters'
         ? { rpc: new NatsRpcDriver({ servers }) }
-        : { ...backends.options(backend), promiseMs: 1_000 };
+        : { ...backends.options(backend), promiseMs: STURDY_PROMISE_MS };
     const pool = await Pool.join({ name, member, metadata: { address: `http://${member}` }, ...keeper });
     onTestFinished(() => pool.close());
     return pool;

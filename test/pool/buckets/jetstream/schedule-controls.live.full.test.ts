@@ -4,6 +4,7 @@ import { Pool } from '../../../../src/pool/index.ts';
 import { graftHere } from '../../../cli/graft-here.ts';
 import { closedAfterTest, ScheduledJobs } from '../../../cli/live/scheduled-jobs.ts';
 import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { STURDY_PROMISE_MS } from '../../../support/machine-delays.ts';
 import { BUCKET_BACKENDS, usePoolBackends } from '../../../support/pool-backends.ts';
 
 let server: JetstreamCluster;
@@ -15,7 +16,7 @@ const backends = usePoolBackends(() => server.urls);
 
 describe.each(BUCKET_BACKENDS)('on %s', (backend) => {
   const join = async (name: string) =>
-    closedAfterTest(await Pool.join({ name, ...backends.options(backend), promiseMs: 1_000 })).on(
+    closedAfterTest(await Pool.join({ name, ...backends.options(backend), promiseMs: STURDY_PROMISE_MS })).on(
       'asyncError',
       () => undefined,
     );

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Pool } from '../../../../src/pool/index.ts';
 import { graftHere } from '../../../cli/graft-here.ts';
 import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { STURDY_PROMISE_MS } from '../../../support/machine-delays.ts';
 import { BUCKET_BACKENDS, usePoolBackends } from '../../../support/pool-backends.ts';
 
 let server: JetstreamCluster;
@@ -16,7 +17,12 @@ test.each(BUCKET_BACKENDS)(
   async (backend) => {
     const runs: { readonly pool: Pool; readonly second: number }[] = [];
     for (const member of ['a', 'b']) {
-      const pool = await Pool.join({ name: 'orders', member, ...backends.options(backend), promiseMs: 1_000 });
+      const pool = await Pool.join({
+        name: 'orders',
+        member,
+        ...backends.options(backend),
+        promiseMs: STURDY_PROMISE_MS,
+      });
       onTestFinished(() => pool.close());
       void pool.schedule('report', '* * * * * *', ({ scheduledAt }) =>
         runs.push({ pool, second: +scheduledAt / 1_000 }),

@@ -7,6 +7,7 @@ import { Pool } from '../../../../src/pool/index.ts';
 import { Attempt } from '../../../../src/runtime/timeouts.ts';
 import { graftHere } from '../../../cli/graft-here.ts';
 import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { STURDY_PROMISE_MS } from '../../../support/machine-delays.ts';
 import { joinAndLead } from './members.ts';
 
 const LIMIT = { timeout: 30_000 };
@@ -17,7 +18,12 @@ beforeAll(async () => {
 });
 afterAll(() => server[Symbol.asyncDispose]());
 
-const optionsFor = (name) => ({ name, bucket: name, jetstream: { servers: server.urls }, promiseMs: 500 });
+const optionsFor = (name) => ({
+  name,
+  bucket: name,
+  jetstream: { servers: server.urls },
+  promiseMs: STURDY_PROMISE_MS,
+});
 const create = async (bucket, setting) => {
   const settings = { ...bucketSettings(bucket, 1), ...setting };
   expect(await server.ask(`$JS.API.STREAM.CREATE.KV_${bucket}`, settings)).not.toHaveProperty('error');

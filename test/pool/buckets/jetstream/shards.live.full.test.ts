@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Pool, type ShardWork } from '../../../../src/pool/index.ts';
 import { graftHere } from '../../../cli/graft-here.ts';
 import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { STURDY_PROMISE_MS } from '../../../support/machine-delays.ts';
 import { BUCKET_BACKENDS, usePoolBackends } from '../../../support/pool-backends.ts';
 
 const LIMIT = { timeout: 40_000 };
@@ -21,7 +22,7 @@ interface Copy {
 }
 
 async function start(backend: string): Promise<Copy> {
-  const pool = await Pool.join({ name: 'sharded', ...backends.options(backend), promiseMs: 1_000 });
+  const pool = await Pool.join({ name: 'sharded', ...backends.options(backend), promiseMs: STURDY_PROMISE_MS });
   onTestFinished(() => pool.close());
   const shards = new Set<number>();
   const work: ShardWork = async ({ shard, signal }) => {

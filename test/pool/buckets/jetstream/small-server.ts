@@ -3,6 +3,7 @@ import * as current from '../../../../src/pool/index.ts';
 import { NatsRpcDriver } from '../../../../src/transport/nats/index.ts';
 import { graftHere } from '../../../cli/graft-here.ts';
 import { JetstreamCluster } from '../../../support/jetstream-cluster.ts';
+import { STURDY_PROMISE_MS } from '../../../support/machine-delays.ts';
 import { startPostgres } from '../../../support/pool-backends.ts';
 
 export const LIMIT = { timeout: 40_000, interval: 100 };
@@ -13,7 +14,7 @@ export const MANY_NAMES = Array.from({ length: 200 }, (_, index) => `t${index}`.
 export async function smallServer(backend: string, library = current) {
   const server = await JetstreamCluster.start(1, 'max_payload: 4096');
   onTestFinished(() => server[Symbol.asyncDispose]());
-  const [servers, promiseMs] = [server.urls, 1_000];
+  const [servers, promiseMs] = [server.urls, STURDY_PROMISE_MS];
   const rpc = () => new NatsRpcDriver({ servers });
   if (backend === 'voters') {
     const directory = new library.MemoryJournal();
