@@ -6,6 +6,6 @@ export const VERSION = '4.0.0';
  * several releases report 0.1.0.
  */
 export function tooOldText(id: string, version: string): string | undefined {
-  if (!/^[01]\./.test(version)) return undefined;
-  return `${id} runs a release older than 2.0: upgrade all nodes to 2.0 before you upgrade any further`;
+  if (!/^[0-2]\./.test(version)) return undefined;
+  return `${id} runs a release older than 3.0: upgrade all nodes to 3.0 before you upgrade any further`;
 }

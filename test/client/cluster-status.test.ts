@@ -8,7 +8,7 @@ const [a, b, c] = [parseNodeId('a'), parseNodeId('b'), parseNodeId('c')];
 
 function report(id: typeof a, said: Partial<NodeReport> = {}): NodeReport {
   return {
-    ...{ id, version: '2.0.0', voters: [a, b, c], size: 3, state: 'FOLLOWER', term: 1, leader: a, isLeader: false },
+    ...{ id, version: '3.0.0', voters: [a, b, c], size: 3, state: 'FOLLOWER', term: 1, leader: a, isLeader: false },
     ...{ leaseLeftMs: 0, heir: undefined, priority: 1, observer: false, interop: false, incarnation: 1 },
     ...{ host: undefined, pid: undefined },
     ...{ uptimeMs: 1, timings: undefined, measured: undefined, errors: {}, roundTripMs: 1, work: 'none', ...said },

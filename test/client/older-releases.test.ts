@@ -7,12 +7,12 @@ function findingsWith(version: string) {
   return findingsAmong(nodes, nodes[0].voters);
 }
 
-test.each(['0.1.0', '0.10.0', '1.0.0', '1.2.0', '1.10.0'])('a node of version %s gets one finding', (version) => {
+test.each(['0.1.0', '0.10.0', '1.0.0', '1.10.0', '2.0.0'])('a node of version %s gets one finding', (version) => {
   expect(findingsWith(version)).toMatchObject([
-    { severity: 'degraded', subject: 'b', text: expect.stringMatching(/^b runs a release older than 2.0: upgrade/) },
+    { severity: 'degraded', subject: 'b', text: expect.stringMatching(/^b runs a release older than 3.0: upgrade/) },
   ]);
 });
 
-test.each(['2.0.0', '3.0.0', '10.1.0'])('a node of version %s gets none', (version) => {
+test.each(['3.0.0', '4.0.0', '10.1.0', '20.0.0'])('a node of version %s gets none', (version) => {
   expect(findingsWith(version)).toEqual([]);
 });

@@ -17,7 +17,7 @@ export function statusOf(atMs: number, ...reports: readonly Report[]): ClusterSt
   const round = new Round(parseClusterName('jobs'), VOTERS);
   for (const { id, leader, heir, ...rest } of reports) {
     round.add({
-      ...{ id: parseNodeId(id, 'id'), version: '2.0.0', voters: VOTERS, size: 3, state: 'FOLLOWER', term: 1 },
+      ...{ id: parseNodeId(id, 'id'), version: '3.0.0', voters: VOTERS, size: 3, state: 'FOLLOWER', term: 1 },
       ...{ isLeader: false, leaseLeftMs: 0, priority: 1, observer: false, interop: false, incarnation: 1 },
       ...{ host: undefined, pid: undefined },
       ...{ uptimeMs: 1_000, timings: undefined, measured: undefined, errors: {}, roundTripMs: 2, work: 'none' },

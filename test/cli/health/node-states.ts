@@ -109,7 +109,7 @@ export const NODE_STATES: Record<string, Record<string, HealthState>> = {
     'two processes have one id': state([a, b, c, node('c', { incarnation: 2, errors: { DUPLICATE_ID: 1 } })]),
     'the lists of voters differ': state([a, b, node('c', { voters: ['a', 'b', 'c', 'd'], size: 4 })]),
     'the election timeouts differ': state([a, b, node('c', { timings: { ...TIMINGS, electionTimeoutMinMs: 400 } })]),
-    'a node is older than 2.0': state([a, node('b', { version: '1.2.0' }), c]),
+    'a node is older than 3.0': state([a, node('b', { version: '2.0.0' }), c]),
     "the leader's work fails": state([node('a', { work: 'failing' }), b, c]),
     "a follower's work has failed": state([a, b, node('c', { work: 'failed' })]),
     "a former leader's work has not returned": state([a, b, node('c', { work: 'stopping' })]),
