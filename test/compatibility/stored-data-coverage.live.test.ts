@@ -6,6 +6,7 @@ import {
   SAMPLES,
   SAMPLES_9D60578C,
   SAMPLES_23BC9617,
+  SAMPLES_53D26475,
   SAMPLES_413DDF5,
   SAMPLES_4860AA58,
   SAMPLES_948196F7,
@@ -25,6 +26,7 @@ test.each([
   ['stored-23bc9617', 'SAMPLES_23BC9617', SAMPLES_23BC9617],
   ['stored-4860aa58', 'SAMPLES_4860AA58', SAMPLES_4860AA58],
   ['stored-948196f7', 'SAMPLES_948196F7', SAMPLES_948196F7],
+  ['stored-53d26475', 'SAMPLES_53D26475', SAMPLES_53D26475],
 ])('every file of %s has expected content, and a test that uses it', (folder, constant, samples) => {
   const files = readdirSync(join(FIXTURES, folder)).filter((name) => !['README.md', 'expected.json'].includes(name));
   const described = Object.values(samples).map(({ file }) => file);

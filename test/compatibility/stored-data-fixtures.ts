@@ -63,6 +63,7 @@ export const SAMPLES_9D60578C = readSamples('stored-9d60578c');
 export const SAMPLES_23BC9617 = readSamples('stored-23bc9617');
 export const SAMPLES_4860AA58 = readSamples('stored-4860aa58');
 export const SAMPLES_948196F7 = readSamples('stored-948196f7');
+export const SAMPLES_53D26475 = readSamples('stored-53d26475');
 
 function readSamples(folder: string) {
   const samples = JSON.parse(readFixture(join(folder, 'expected.json')));

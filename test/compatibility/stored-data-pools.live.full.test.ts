@@ -211,7 +211,7 @@ describe.concurrent('Stored pools', () => {
       async function electInBucket(values: Readonly<Record<string, string>>): Promise<string[]> {
         await using server = await JetstreamCluster.start(1);
         await createBucket(server, { bucket, stream, keys: values });
-        return await electionsWithGreaterToken(sample, { jetstream: { servers: server.urls }, promiseMs: 1000 });
+        return await electionsWithGreaterToken(sample, { jetstream: { servers: server.urls }, promiseMs: 3000 });
       }
 
       test('gives every election and shard a greater token, after a leader that died', async () => {
@@ -221,7 +221,7 @@ describe.concurrent('Stored pools', () => {
       test('has no orphaned work, since its dead leaders never promised to retire it', async () => {
         await using server = await JetstreamCluster.start(1);
         await createBucket(server, { bucket, stream, keys });
-        await using pool = await Pool.join({ name: sample.pool, jetstream: { servers: server.urls }, promiseMs: 1000 });
+        await using pool = await Pool.join({ name: sample.pool, jetstream: { servers: server.urls }, promiseMs: 3000 });
         void pool.lead(sample.elections[0], ({ signal }) => once(signal, 'abort'));
         await vi.waitUntil(() => pool.isLeader(sample.elections[0]), EVENTUALLY);
         const flags = ['--pool', sample.pool, '--jetstream', '--server', server.urls.join(), '--json'];

@@ -1,11 +1,12 @@
-// A new member takes over the tables in test/fixtures/stored-postgres-1 and stored-948196f7.
+// A new member takes over the tables in test/fixtures/stored-postgres-1, stored-948196f7 and stored-53d26475.
 import prom from 'prom-client';
 import { describe, expect, test, vi } from 'vitest';
 import { PoolMetrics } from '../../src/metrics/index.ts';
 import { Pool } from '../../src/pool/index.ts';
+import { GROUP_SHARDS } from '../../src/schedule/group-list.ts';
 import { closedAfterTest } from '../pool/buckets/postgres/members.ts';
 import { startPostgres } from '../support/pool-backends.ts';
-import { readFixture, SAMPLES_948196F7, setWallClock } from './stored-data-fixtures.ts';
+import { EVENTUALLY, readFixture, SAMPLES_53D26475, SAMPLES_948196F7, setWallClock } from './stored-data-fixtures.ts';
 import { electionsWithGreaterToken, expectFirstRuns } from './stored-data-members.ts';
 
 const STORED = { term: 1_799_130_950_117, lastSuccessMs: 1_799_130_953_104 };
@@ -20,7 +21,7 @@ async function restore(tool: string, dump: string): Promise<string> {
 
 async function joinRestored(tool: string, file = 'stored-postgres-1/dump.sql'): Promise<Pool> {
   const postgres = await restore(tool, readFixture(file));
-  return closedAfterTest(await Pool.join({ name: 'orders', member: 'b', postgres, promiseMs: 1_000 }));
+  return closedAfterTest(await Pool.join({ name: 'orders', member: 'b', postgres, promiseMs: 3_000 }));
 }
 
 describe.each(['postgres', 'postgres-18'])('on %s', { timeout: 300_000 }, (tool) => {
@@ -57,7 +58,7 @@ describe.each(['postgres', 'postgres-18'])('on %s', { timeout: 300_000 }, (tool)
     setWallClock(sample.writtenAtMs - HOUR_MS);
 
     const electIn = async (dump: string) =>
-      await electionsWithGreaterToken(sample, { postgres: await restore(tool, dump), promiseMs: 1_000 });
+      await electionsWithGreaterToken(sample, { postgres: await restore(tool, dump), promiseMs: 3_000 });
 
     test('all get a greater token', async () => {
       expect(await electIn(readFixture(sample.file))).toEqual(Object.keys(sample.tokens));
@@ -74,6 +75,37 @@ describe.each(['postgres', 'postgres-18'])('on %s', { timeout: 300_000 }, (tool)
 
     test('repeat an interrupted run, and make up the missed ones after a finished or failed run', async () => {
       await expectFirstRuns(await joinRestored(tool, sample.file), sample);
+    });
+  });
+
+  describe('the schedules of 53d26475', () => {
+    const sample = SAMPLES_53D26475.operated;
+    const { pattern, singles, group, ids } = sample;
+    setWallClock(sample.clockMs);
+
+    test('keep their histories, pauses, removal and requested runs, also in a group', async () => {
+      const pool = await joinRestored(tool, sample.file);
+      for (const [name, runs] of Object.entries(sample.runs))
+        expect(await pool.schedules.runs(name), name).toEqual(runs);
+
+      const [started, elected] = [[] as string[], new Set<string>()];
+      pool.on('elected', ({ election }) => elected.add(election));
+      const options = { timezone: 'UTC' };
+      const note = (name: string, scheduledAt: Date) => void started.push(`${name} ${scheduledAt.getTime()}`);
+      for (const name of singles) void pool.schedule(name, pattern, (run) => note(name, run.scheduledAt), options);
+      const schedules = ids.map((id: string) => ({ id, pattern }));
+      void pool.schedule({ name: group, schedules }, (run) => note(`${group}.${run.id}`, run.scheduledAt), options);
+
+      const names = [...singles, ...ids.map((id: string) => `${group}.${id}`)];
+      // A paused schedule must have had the chance to run too, so every election needs its leader.
+      await vi.waitFor(async () => {
+        expect(elected.size).toBe(singles.length + GROUP_SHARDS);
+        const resting = (await pool.schedules.list()).filter((each) => each.pausedMs || each.nextMs > Date.now());
+        expect(resting.map(({ name }) => name)).toEqual(expect.arrayContaining(names));
+        expect(started.length).toBeGreaterThanOrEqual(sample.firstRuns.length);
+      }, EVENTUALLY);
+      await pool.close();
+      expect(started.toSorted()).toEqual(sample.firstRuns.toSorted());
     });
   });
 });
