@@ -78,12 +78,12 @@ export async function listSchedules(
   return [...listed.values()].sort(byScheduleName);
 }
 
-/** A silent leader may still have the schedule. One of release 2.0 would lose the outcome of its run to a pause. */
+/** A silent leader may still have the schedule. */
 function mayBypass(command: TriggerCall['command'], { code }: GraftError): boolean {
   if (command === 'trigger' || typeof command === 'number') return false;
   if (code === 'NO_LEADER' || code === 'INVALID_OPTION') return true;
   if (command === 'remove') return false;
-  return code === 'NO_ANSWER' || code === 'SCHEDULE_BLOCKED' || (code === 'UPGRADE_NEEDED' && command !== 'pause');
+  return code === 'NO_ANSWER' || code === 'SCHEDULE_BLOCKED';
 }
 
 /** Resolves with `undefined` if the store has no such schedule. */

@@ -109,11 +109,6 @@ export function stillScheduled(schedule: string): GraftError {
   );
 }
 
-export function upgradeNeeded(schedule: string, who: string): GraftError {
-  const text = `schedule ${schedule} takes only a plain trigger, since ${who} runs a release before 3.0: upgrade it first`;
-  return new GraftError('UPGRADE_NEEDED', text);
-}
-
 /** @param names those that exist. */
 export function unknownSchedule(schedule: string, names: readonly string[]): GraftError {
   if (names.some((name) => name.startsWith(`${schedule}.`))) {

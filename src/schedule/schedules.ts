@@ -34,7 +34,7 @@ import {
   timeToStopMs,
   type WatchedScheduleStore,
 } from './options.ts';
-import { statusOutcome, unknownSchedule, upgradeNeeded } from './remote-trigger.ts';
+import { statusOutcome, unknownSchedule } from './remote-trigger.ts';
 import { ScheduleGroup, type ScheduleGroupDeps } from './schedule-group.ts';
 import { ScheduleLog, type ScheduleReporter } from './schedule-log.ts';
 import { type RegisteredSchedule, Scheduler } from './scheduler.ts';
@@ -58,8 +58,6 @@ export interface ScheduleOwner {
   /** Called once for each call of `schedule()`. Without it, an instance keeps leading while its job fails. */
   handoverFor?(name: string): FailureHandover;
   trackerFor?(name: string): TrackJob;
-  /** The name of an instance that is known to run release 2.0. It would stop at a paused or queued schedule. */
-  olderInstance?(): string | undefined;
 }
 
 /** How a pool leads the shards of a group. */
@@ -135,8 +133,8 @@ export class Schedules {
 
   /**
    * Records a request to a schedule that this instance leads. Resolves once it is durable, with the `scheduledAt` of its run.
-   * @throws GraftError `INVALID_OPTION`, `NOT_LEADER`, `BUSY`, `UPGRADE_NEEDED` or `SCHEDULE_BLOCKED` if nothing was
-   *   recorded; otherwise `OUTCOME_UNKNOWN`.
+   * @throws GraftError `INVALID_OPTION`, `NOT_LEADER`, `BUSY` or `SCHEDULE_BLOCKED` if nothing was recorded;
+   *   otherwise `OUTCOME_UNKNOWN`.
    */
   async trigger(name: string, { id, term, command: text, signal }: RequestOptions = {}): Promise<Date> {
     signal?.throwIfAborted();
@@ -150,8 +148,6 @@ export class Schedules {
     const command = readCommand(text);
     if (command === undefined || command === 'status')
       throw invalidOption('command', text, 'give pause, resume or a time');
-    const older = command === 'trigger' || command === 'resume' ? undefined : this.#owner.olderInstance?.();
-    if (older !== undefined) throw upgradeNeeded(name, older);
     this.#requests += 1;
     return await untilAborted(scheduler.request(id ?? `${ownTerm}.${this.#requests}`, command), signal);
   }

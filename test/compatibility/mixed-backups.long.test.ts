@@ -1,4 +1,4 @@
-// Backups between clients and nodes of this code and of release 2.0.
+// Backups between clients and nodes of this code and of release 3.0.
 import { randomBytes } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { buffer } from 'node:stream/consumers';
@@ -42,14 +42,14 @@ async function endsOver(transport: 'Nats' | 'Http' | 'Grpc') {
 
 test.each(
   (['Nats', 'Http', 'Grpc'] as const).flatMap((transport) =>
-    ['2.0', 'this release'].map((node) => ({ transport, node })),
+    ['3.0', 'this release'].map((node) => ({ transport, node })),
   ),
 )(
   'over $transport, clients of both releases download a backup of many parts at once from a node of $node',
   async ({ transport, node }) => {
     const warnings = recordWarnings();
     const old = released();
-    const serving = node === '2.0' ? old : CURRENT;
+    const serving = node === '3.0' ? old : CURRENT;
     const { driver, inquirer } = await endsOver(transport);
     await using map = await serving.ReplicatedMap.start({
       ...{ ...QUICK, id: 'a', cluster: { name: 'flags', voters: ['a'] } },

@@ -1,11 +1,13 @@
-// Elections of this code and of release 2.0, in simulated time: side by side with the same seeds, and in one cluster.
+// Elections of this code and of release 3.0, in simulated time: side by side with the same seeds, and in one cluster.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { builtRelease } from '../../scripts/build/built-release.mjs';
 import { FileLog, MemoryLog, Node } from '../../src/index.ts';
 import { MemoryJournal, Pool, Voter } from '../../src/pool/index.ts';
+import { decodePoolMessage } from '../../src/pool/wire/codec.ts';
 import { MemoryNetwork, MockRpcDriver, NodeClock, SimulatedClock, seededRng } from '../../src/testing/index.ts';
+import { publishedIn } from '../../src/testing/network/memory-channel.ts';
 import { scratchDirectory } from '../support/temporary-files.ts';
 
 const SEEDS = Array.from({ length: Number(process.env['GRAFT_ELECTION_SEEDS'] ?? 10) }, (_, index) => index + 1);
@@ -18,6 +20,13 @@ beforeAll(async () => {
   released = { ...(await load('index.js')), ...(await load('pool/index.js')) };
 }, 600_000);
 
+/** Decodes the message of a pool, since 3.0 sends a field that nobody reads. */
+function withKnownFields(event) {
+  if (event.cluster !== 'graft-channels') return event;
+  const { subject, payload } = publishedIn(event.bytes);
+  return { ...event, bytes: undefined, subject, message: decodePoolMessage(payload) };
+}
+
 /** A network and a clock, with a trace of all messages, writes, changes of state and random draws. */
 class World {
   readonly clock = new SimulatedClock();
@@ -25,13 +34,13 @@ class World {
   readonly nodes = [];
   overlaps = 0;
 
-  /** @param isNew whether the vote files are new. During that startup wait, 2.0 sends more pre-votes. */
+  /** @param isNew whether the vote files are new. */
   constructor(seed, { isNew = false } = {}) {
     this.isNew = isNew;
     this.seed = seed;
     this.rng = this.rngOf('z');
     this.network = new MemoryNetwork({ clock: this.clock, rng: this.rng, delayMs: [0.5, 2 + 10 * (seed % 3)] });
-    this.network.tap((event) => this.note('frame', event));
+    this.network.tap((event) => this.note('frame', withKnownFields(event)));
   }
 
   /** Each node draws from a generator of its own, so that one which sends nothing cannot affect the others. */
@@ -123,7 +132,7 @@ const FAULTS = {
   },
 };
 
-describe('on fast disks, the trace is that of 2.0', () => {
+describe('on fast disks, the trace is that of 3.0', () => {
   test.each(Object.keys(FAULTS))('for a start and %s', LIMIT, async (fault) => {
     for (const seed of SEEDS) {
       const traces = [];
@@ -135,6 +144,12 @@ describe('on fast disks, the trace is that of 2.0', () => {
       }
       expect(traces[1], `seed ${seed}`).toEqual(traces[0]);
     }
+  });
+
+  test('for the founding of a cluster', LIMIT, async () => {
+    const traceOf = async (build, seed) => (await new World(seed, { isNew: true }).start(allOf(build, 3))).trace;
+    for (const seed of SEEDS)
+      expect(await traceOf(current, seed), `seed ${seed}`).toEqual(await traceOf(released, seed));
   });
 
   test.each(['kill', 'close'])('for the start of a pool, and the %s of its leader', LIMIT, async (fault) => {
@@ -169,7 +184,7 @@ describe('on fast disks, the trace is that of 2.0', () => {
 });
 
 test.each([{}, { interop: true }, { preVote: false }])(
-  'with %o, the trace is that of 2.0 also with slow writes',
+  'with %o, the trace is that of 3.0 also with slow writes',
   LIMIT,
   async (options) => {
     for (const seed of SEEDS) {
@@ -186,23 +201,7 @@ test.each([{}, { interop: true }, { preVote: false }])(
   },
 );
 
-test('a new cluster elects as soon as on 2.0, with a third of the messages', LIMIT, async () => {
-  const sums = [];
-  for (const build of [released, current]) {
-    const sum = { ms: 0, frames: 0 };
-    for (let seed = 1; seed <= 100; seed++) {
-      const { trace } = await new World(seed, { isNew: true }).start(allOf(build, 3));
-      const electedAt = trace.findIndex((line) => line.includes('"LEADER"'));
-      sum.ms += Number.parseFloat(trace[electedAt]);
-      sum.frames += trace.slice(0, electedAt).filter((line) => line.includes(' frame ')).length;
-    }
-    sums.push(sum);
-  }
-  expect(sums[1].ms).toBeLessThan(sums[0].ms * 1.01);
-  expect(sums[1].frames).toBeLessThan(sums[0].frames / 3);
-});
-
-describe('a failover is no slower than on 2.0 if the successor', () => {
+describe('a failover is no slower than on 3.0 if the successor', () => {
   const deafen = (world, { id }) => {
     for (const other of world.nodes) if (other.id !== id) world.network.cut({ from: other.id, to: id });
   };
@@ -250,7 +249,7 @@ test('after slow writes, a failover on fast disks is as fast as ever', LIMIT, as
   }
 });
 
-test('a vote file goes back and forth between this code and release 2.0, and never counts as a copy', async () => {
+test('a vote file goes back and forth between this code and release 3.0, and never counts as a copy', async () => {
   const path = join(scratchDirectory(), 'a.vote');
   const stateIn = (term: number) => ({ term, votedFor: 'b', nodeId: 'a', isNew: false, grantMs: 500 });
   for (const [term, Log] of [FileLog, released.FileLog, FileLog, released.FileLog, FileLog].entries()) {

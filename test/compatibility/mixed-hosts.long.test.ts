@@ -1,4 +1,4 @@
-// Operations on groups and hosts during a rolling upgrade from release 2.0, in simulated time.
+// Operations on groups and hosts during a rolling upgrade from release 3.0, in simulated time.
 import { beforeAll, describe, expect, test } from 'vitest';
 import {
   addHost,

@@ -1,4 +1,4 @@
-// Members of release 2.0 and current ones take turns at one schedule record, in simulated time.
+// Members of release 3.0 and current ones take turns at one schedule record, in simulated time.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';

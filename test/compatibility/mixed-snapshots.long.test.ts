@@ -1,4 +1,4 @@
-// Snapshots of many parts between this code and release 2.0 (rule 28, snapshots).
+// Snapshots of many parts between this code and release 3.0 (rule 28, snapshots).
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -13,11 +13,11 @@ import { HttpRpcDriver } from '../../src/transport/http/index.ts';
 
 const CHUNKS = Array.from({ length: 50 }, () => randomBytes(100_000));
 const STATE = Buffer.concat(CHUNKS);
-const libraries = { 'this code': { Replica, HttpRpcDriver }, 'release 2.0': {} };
+const libraries = { 'this code': { Replica, HttpRpcDriver }, 'release 3.0': {} };
 
 beforeAll(() => {
   const require = createRequire(join(builtRelease(), 'package.json'));
-  libraries['release 2.0'] = { ...require('graft-election/replica'), ...require('graft-election/http') };
+  libraries['release 3.0'] = { ...require('graft-election/replica'), ...require('graft-election/http') };
 }, 600_000);
 
 /** Starts a replica that loses the fourth part with data, and gets the sixth twice. */
@@ -55,8 +55,8 @@ async function start(library, options) {
 }
 
 test.each([
-  ['this code', 'release 2.0'],
-  ['release 2.0', 'this code'],
+  ['this code', 'release 3.0'],
+  ['release 3.0', 'this code'],
 ])('%s sends a snapshot and the entries after it to %s, despite a loss and a duplicate', async (from, to) => {
   const leader = await start(libraries[from], { id: 'a', cluster: { name: 'mixed', voters: ['a'] } });
   for (const command of ['first', 'second']) {

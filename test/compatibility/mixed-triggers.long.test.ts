@@ -1,4 +1,4 @@
-// Manual runs of schedules, beside nodes, members and voters of release 2.0.
+// Manual runs and pauses of schedules, beside nodes, members and voters of release 3.0.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
@@ -21,37 +21,58 @@ const importOld = (path: string) => import(pathToFileURL(join(release, 'dist', p
 const poolLibrary = async (age: string): Promise<typeof current> =>
   age === 'old' ? await importOld('pool/index.js') : current;
 const driver = () => new NatsRpcDriver({ servers: server.urls }, { allowStepDown: true });
-const trigger = (...flags: string[]) => graftHere(['trigger', 'report', '--server', server.urls.join(), ...flags]);
+const graft = (...words: string[]) => graftHere([...words, 'report', '--server', server.urls.join()]);
+const PAST = '2024-01-01T00:00:00.000Z';
 
 test.each([
-  ['old', []],
-  ['old', ['new']],
-  ['new', ['old']],
-])('%s leader, voters %j: a request works, and nobody reports a malformed message', async (age, ages) => {
-  const [jobs, name, ids] = [new ScheduledJobs(), [age, ...ages].join('-'), ages.map((_, index) => `v${index}`)];
-  const voters = await Promise.all(
-    ages.map(async (each, index) => {
-      const { Voter, MemoryJournal } = await poolLibrary(each);
-      const options = { id: `v${index}`, voters: ids, directory: new MemoryJournal(), rpc: driver(), promiseMs: 1_500 };
-      return closedAfterTest(await Voter.start(options));
-    }),
-  );
-  const backend = () =>
-    ages.length > 0 ? { rpc: driver() } : { jetstream: { servers: server.urls }, promiseMs: 1_500 };
-  const leader = closedAfterTest(await (await poolLibrary(age)).Pool.join({ name, ...backend() }));
-  const other = closedAfterTest(await current.Pool.join({ name, ...backend() }));
-  jobs.add(leader, 'report');
-  await vi.waitUntil(() => jobs.records.size === 1, 30_000);
-  const results = await Promise.all([
-    trigger('--pool', name, ...(ages.length > 0 ? [] : ['--jetstream'])),
-    other.trigger('report'),
-  ]);
-  expect(results).toMatchObject([{ code: 0 }, expect.any(Date)]);
-  await vi.waitUntil(() => jobs.runs.length > 0, 30_000);
-  for (const each of [leader, other, ...voters]) expect(each.status().errors).not.toHaveProperty('MALFORMED_MESSAGE');
-});
+  ['old', 'new', []],
+  ['new', 'old', []],
+  ['old', 'new', ['new']],
+  ['new', 'old', ['new']],
+  ['new', 'new', ['old']],
+])(
+  '%s leader, %s member, voters %j: triggers and pauses work, and no message is malformed',
+  async (age, otherAge, ages) => {
+    const [jobs, ids] = [new ScheduledJobs(), ages.map((_, index) => `v${index}`)];
+    const name = [age, otherAge, ...ages].join('-');
+    const voters = await Promise.all(
+      ages.map(async (each, index) => {
+        const { Voter, MemoryJournal } = await poolLibrary(each);
+        const options = {
+          id: `v${index}`,
+          voters: ids,
+          directory: new MemoryJournal(),
+          rpc: driver(),
+          promiseMs: 3_000,
+        };
+        return closedAfterTest(await Voter.start(options));
+      }),
+    );
+    const backend = () =>
+      ages.length > 0 ? { rpc: driver() } : { jetstream: { servers: server.urls }, promiseMs: 3_000 };
+    const leader = closedAfterTest(await (await poolLibrary(age)).Pool.join({ name, ...backend() }));
+    const other = closedAfterTest(await (await poolLibrary(otherAge)).Pool.join({ name, ...backend() }));
+    jobs.add(leader, 'report');
+    await vi.waitUntil(() => jobs.records.size === 1, 30_000);
+    const results = await Promise.all([
+      graft('trigger', '--pool', name, ...(ages.length > 0 ? [] : ['--jetstream'])),
+      other.trigger('report'),
+    ]);
+    expect(results).toMatchObject([{ code: 0 }, expect.any(Date)]);
+    await vi.waitUntil(() => jobs.runs.length > 0, 30_000);
 
-test('an old leader of a cluster takes a request', async () => {
+    // 3.0 refuses these unless our notices have the release, and our responses to its probes have a status.
+    await other.trigger('report', { scheduledAt: PAST });
+    await vi.waitUntil(() => jobs.runs.includes(PAST), 30_000);
+    await other.schedules.pause('report');
+    expect(leader.status().schedules).toMatchObject([{ pausedMs: expect.any(Number) }]);
+    await other.schedules.resume('report');
+    expect(await other.schedules.runs('report')).toContainEqual(expect.objectContaining({ atMs: Date.parse(PAST) }));
+    for (const each of [leader, other, ...voters]) expect(each.status().errors).not.toHaveProperty('MALFORMED_MESSAGE');
+  },
+);
+
+test('an old leader of a cluster takes a trigger, a requested time and a pause', async () => {
   const [{ Node, MemoryLog }, nats] = [await importOld('index.js'), await importOld('transport/nats/index.js')];
   const rpc = new nats.NatsRpcDriver({ servers: server.urls }, { allowStepDown: true });
   const node = closedAfterTest(
@@ -60,6 +81,10 @@ test('an old leader of a cluster takes a request', async () => {
   const jobs = new ScheduledJobs();
   jobs.add(node, 'report');
   await vi.waitUntil(() => jobs.records.size === 1, 30_000);
-  expect(await trigger('--cluster=c')).toMatchObject({ code: 0 });
+  expect(await graft('trigger', '--cluster=c')).toMatchObject({ code: 0 });
   await vi.waitUntil(() => jobs.runs.length > 0, 30_000);
+  expect(await graft('trigger', '--cluster=c', '--at', PAST)).toMatchObject({ code: 0 });
+  await vi.waitUntil(() => jobs.runs.includes(PAST), 30_000);
+  expect(await graft('schedules', 'pause', '--cluster=c')).toMatchObject({ code: 0 });
+  expect(node.status().schedules).toMatchObject([{ pausedMs: expect.any(Number) }]);
 });

@@ -1,4 +1,4 @@
-// Rolling upgrades from release 2.0 to the current code: real processes under load, on real servers.
+// Rolling upgrades from release 3.0 to the current code: real processes under load, on real servers.
 //
 // One process at a time is stopped, and started again with the current code on the same stored data. Work has to
 // continue while it is down. Once it is back, every process leads in turn, so each mix of builds runs with an old
@@ -20,7 +20,7 @@ import { SHARDS, Upgrade } from './rolling-upgrade/upgrade.ts';
 
 const BUILD_LIMIT_MS = 900_000;
 const LIMIT = { timeout: 300_000 };
-const POOL = { shards: SHARDS.length, promiseMs: 300 };
+const POOL = { shards: SHARDS.length, promiseMs: 3_000 };
 
 let release: Installation;
 let current: Installation;
@@ -72,7 +72,7 @@ async function upgradeMembers(backend: object): Promise<void> {
   expectEveryRun(deployment);
 }
 
-describe('In a rolling upgrade from 2.0,', () => {
+describe('In a rolling upgrade from 3.0,', () => {
   test('three replicas over gRPC lose no acknowledged write', LIMIT, async () => {
     const peers: Record<string, string> = {};
     for (const id of ['a', 'b', 'c']) peers[id] = `grpc://127.0.0.1:${await freePort()}`;
@@ -102,7 +102,7 @@ describe('In a rolling upgrade from 2.0,', () => {
   });
 });
 
-describe('A rolling upgrade from 2.0', () => {
+describe('A rolling upgrade from 3.0', () => {
   test(
     'of three hosts loses no acknowledged write, and each group has one acting leader at a time',
     LIMIT,
@@ -153,7 +153,7 @@ describe('A rolling upgrade from 2.0', () => {
     async (front) => {
       await using server = await startPostgres();
       await using bouncer = front === 'PgBouncer' ? await startPgBouncer(await ensurePgBouncer(), server) : undefined;
-      await upgradeMembers({ postgres: (bouncer ?? server).url, promiseMs: 1_500 });
+      await upgradeMembers({ postgres: (bouncer ?? server).url });
     },
   );
 });

@@ -1,4 +1,4 @@
-// Members and voters of release 2.0 share a pool with those of this code, in simulated time.
+// Members and voters of release 3.0 share a pool with those of this code, in simulated time.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';

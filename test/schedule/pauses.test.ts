@@ -97,7 +97,7 @@ test('a pattern that changes during a pause makes up nothing', async () => {
   expect([stage.started, two.codes]).toEqual([[100, 410], []]);
 });
 
-test('release 2.0 can read the record of a resumed schedule, also while runs from before the pause are due', async () => {
+test('the record of a resumed schedule has no wrapper, also while runs from before the pause are due', async () => {
   const { stage, one } = await pausedAt(250, { job: (_run, it) => it.work(500_000) });
   await one.command('resume');
   expect(JSON.parse(stage.store.text)).toMatchObject({ token: 1, pauses: [expect.any(Array)] });

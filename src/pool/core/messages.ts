@@ -28,11 +28,6 @@ export interface Frame {
   readonly namedGroups?: readonly ShardOffer[] | undefined;
   /** Replaces the previous one. The runtime adds it to some heartbeats, if there is something to tell. */
   readonly profile?: MemberProfile | undefined;
-  /**
-   * The runtime adds it to heartbeats with claims. Only voters of 2.0 read it: without it, they do not report the elections
-   * that this member leaves behind if it dies.
-   */
-  readonly tracksOrphans?: boolean | undefined;
   /** The status of some schedules as JSON, for operators. The rules ignore it. */
   readonly schedules?: string | undefined;
 }

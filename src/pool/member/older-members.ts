@@ -7,6 +7,7 @@ import type { decodeNotice } from '../wire/bucket-json.ts';
 /** After how many of its intervals a silent member counts as gone. */
 const NOTICES_MISSED = 3;
 
+/** Release 3.0 refuses pauses and requested times beside a member whose notices lack the release. */
 export function withRelease(notice: Notice): Notice {
   return notice.kind === 'bucket' ? { ...notice, release: Number.parseInt(VERSION, 10) } : notice;
 }

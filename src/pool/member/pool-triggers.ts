@@ -123,6 +123,7 @@ export class PoolTriggers implements ScheduleAccess {
     if (readTriggerRequest(request) === undefined || this.#serving >= MAX_PENDING) return;
     const { schedule, id, term, command, number, isProbe } = request;
     this.#serving += 1;
+    // Release 3.0 sends only plain triggers to a leader whose response to the probe has no status.
     const outcome = isProbe
       ? { status: '{}' }
       : await toTriggerOutcome(() => this.#deps.schedules.serve(schedule, { id, term, command }));

@@ -139,7 +139,6 @@ export class Pool implements AsyncDisposable {
       timers: this.#member.timers,
       store: this.#member.scheduleStore,
       trackerFor: (name) => this.#trackerFor(name),
-      olderInstance: () => this.#member.olderMember,
       lead: (name, work, options) => this.lead(name, work, options),
       handoverFor: (name) =>
         new FailureHandover(async (hasRecovered) => {

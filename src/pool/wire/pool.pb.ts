@@ -85,12 +85,11 @@ export function checkPoolMessage(what: string, m: RawPoolMessage) {
 export interface Frame {
   session: number; member: string; number: number; epochs: readonly VoterEpoch[]; claims: readonly Claim[];
   groups?: readonly ShardGroup[] | undefined; namedGroups?: readonly ShardGroup[] | undefined;
-  tracksOrphans?: boolean | undefined; profile?: Profile | undefined; schedules?: string | undefined;
+  profile?: Profile | undefined; schedules?: string | undefined;
 }
 export interface RawFrame {
   session: WireInteger; member: string; number: WireInteger; epochs: RawVoterEpoch[]; claims: RawClaim[];
-  groups: RawShardGroup[]; namedGroups: RawShardGroup[]; tracksOrphans: boolean; profile: RawProfile | undefined;
-  schedules: string;
+  groups: RawShardGroup[]; namedGroups: RawShardGroup[]; profile: RawProfile | undefined; schedules: string;
 }
 export function writeFrame(w: WireWriter, m: Frame): WireWriter {
   if (m.session) w.tag(8).integer(m.session);
@@ -100,15 +99,14 @@ export function writeFrame(w: WireWriter, m: Frame): WireWriter {
   for (const each of m.claims) writeClaim(w.begin(42), each).ldelim();
   if (m.groups) for (const each of m.groups) writeShardGroup(w.begin(50), each).ldelim();
   if (m.namedGroups) for (const each of m.namedGroups) writeShardGroup(w.begin(58), each).ldelim();
-  if (m.tracksOrphans) w.tag(64).bool(m.tracksOrphans);
   if (m.profile) writeProfile(w.begin(122), m.profile).ldelim();
   if (m.schedules) w.tag(242).string(m.schedules);
   return w;
 }
 export function readFrame(r: WireReader, m?: RawFrame): RawFrame {
   m ??= {
-    session: 0, member: '', number: 0, epochs: [], claims: [], groups: [], namedGroups: [], tracksOrphans: false,
-    profile: undefined, schedules: '',
+    session: 0, member: '', number: 0, epochs: [], claims: [], groups: [], namedGroups: [], profile: undefined,
+    schedules: '',
   };
   while (r.pos < r.len) {
     const tag = r.tag();
@@ -119,7 +117,6 @@ export function readFrame(r: WireReader, m?: RawFrame): RawFrame {
     else if (tag === 42) m.claims.push(r.nested(readClaim, undefined));
     else if (tag === 50) m.groups.push(r.nested(readShardGroup, undefined));
     else if (tag === 58) m.namedGroups.push(r.nested(readShardGroup, undefined));
-    else if (tag === 64) m.tracksOrphans = r.bool();
     else if (tag === 122) m.profile = r.nested(readProfile, m.profile);
     else if (tag === 242) m.schedules = r.text();
     else r.skipField(tag);
@@ -133,7 +130,6 @@ export function checkFrame(what: string, m: RawFrame) {
     claims: m.claims.map((each) => checkClaim(what, each)),
     groups: m.groups.length > 0 ? m.groups.map((each) => checkShardGroup(what, each)) : undefined,
     ...(m.namedGroups.length > 0 ? { namedGroups: m.namedGroups.map((each) => checkShardGroup(what, each)) } : undefined),
-    ...(m.tracksOrphans ? { tracksOrphans: m.tracksOrphans } : undefined),
     ...(m.profile ? { profile: checkProfile(what, m.profile) } : undefined),
     ...(m.schedules ? { schedules: m.schedules } : undefined),
   };

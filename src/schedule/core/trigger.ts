@@ -18,7 +18,7 @@ export interface TriggerRequest {
 /** The time of the run, the status of the schedule, or an error. */
 export interface TriggerOutcome {
   readonly scheduledAtMs?: number | undefined;
-  /** A `ScheduleStatus` as JSON. Release 2.0 has none, and knows no `command`. */
+  /** A `ScheduleStatus` as JSON. */
   readonly status?: string | undefined;
   readonly code?: string | undefined;
   readonly message?: string | undefined;

@@ -25,7 +25,7 @@ export async function installCurrentCode(): Promise<Installation> {
 export async function installRelease(): Promise<Installation> {
   // In a process of its own: the build is synchronous, and would keep the time limit of the test from firing.
   const { stdout } = await promisify(execFile)(process.execPath, [BUILD_SCRIPT]);
-  return await install('2.0', stdout.trim());
+  return await install('3.0', stdout.trim());
 }
 
 async function install(name: string, release: string): Promise<Installation> {

@@ -1,4 +1,4 @@
-// Hosts of release 2.0 and of the current code in one cluster, in simulated time.
+// Hosts of release 3.0 and of the current code in one cluster, in simulated time.
 import { createRequire } from 'node:module';
 import { builtRelease } from '../../../scripts/build/built-release.mjs';
 import { ReplicaHost } from '../../../src/replica/index.ts';

@@ -15,7 +15,7 @@ async function joinPool() {
   const pool = await Pool.join({
     name,
     jetstream: { servers },
-    promiseMs: 1_500,
+    promiseMs: 3_000,
     metadata: { address: addresses[id] },
   });
   void pool.lead('writer', () => {});

@@ -1,4 +1,4 @@
-// Concurrent calls of a KvClient share requests. Nodes of 2.0 and a real nginx are in processes.long.test.ts.
+// Concurrent calls of a KvClient share requests. Nodes of 3.0 and a real nginx are in processes.long.test.ts.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { text } from 'node:stream/consumers';
 import { describe, expect, test, vi } from 'vitest';

@@ -59,7 +59,7 @@ test('histories of batching clients are linearizable through an upgrade by kills
   expect(checkWatchers(watchers, history)).toMatch(/^a watcher/);
 });
 
-test('a client of release 2.0 shares a counter and a lock with this one', async () => {
+test('a client of release 3.0 shares a counter and a lock with this one', async () => {
   const { KvClient } = await import(join(builtRelease(), 'dist/client/index.js'));
   const { server } = await serve({ machineVersion: 4 });
   await using old = new KvClient({ endpoints: [server.url] });
@@ -108,7 +108,7 @@ test('a program exits without close() while its search for the leader waits for 
   expect([await service.end(), service.output, silent.requests[0]]).toEqual([0, '[]\n', 'GET /kv/graft-probe']);
 });
 
-test('the client works with a node of release 2.0, and sends it batches', async () => {
+test('the client works with a node of release 3.0, and sends it batches', async () => {
   const nodes = await startCluster(releasedProgram(), ['a']);
   await expect(clientOf([{ url: nodes[0].peerUrl }]).get('k')).rejects.toThrow(/refused.*peer port/);
   const kv = clientOf(nodes);

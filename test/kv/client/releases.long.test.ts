@@ -9,7 +9,7 @@ import { startWorkload } from './workload.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
 
-test('current clients, direct or not, and one of 2.0 work while its nodes are upgraded', async () => {
+test('current clients, direct or not, and one of 3.0 work while its nodes are upgraded', async () => {
   const { KvClient: OldClient } = await import(join(builtRelease(), 'dist/client/index.js'));
   const nodes = await startCluster(releasedProgram(), ['a', 'b', 'c']);
   await untilWriteIds(nodes);

@@ -45,7 +45,7 @@ async function startCluster(ids: string[], { descriptors = 1_024, flags = [] as 
   return { nodes, ports, endpoints, start };
 }
 
-test('a rolling restart under load gives no error to clients of this release or of 2.0', async () => {
+test('a rolling restart under load gives no error to clients of this release or of 3.0', async () => {
   const old = await import(pathToFileURL(join(builtRelease(), 'dist/client/index.js')).href);
   const { nodes, endpoints, start } = await startCluster(['a', 'b', 'c'], { flags: ['--timings', 'relaxed'] });
   for (const at of nodes.keys()) {

@@ -1,4 +1,4 @@
-// One seed: two new clients make calls through a gateway and its faults. Then they, a third one and one of release 2.0 make
+// One seed: two new clients make calls through a gateway and its faults. Then they, a third one and one of release 3.0 make
 // the same calls without faults.
 import { isDeepStrictEqual } from 'node:util';
 import type { KvClient } from '../../../../src/kv/client/kv-client.ts';
@@ -25,7 +25,7 @@ const MAX_CALLBACKS = 40;
 const tagOf = (value: string | undefined) => value?.split(' ')[0];
 
 export interface Setting {
-  /** The client of release 2.0. */
+  /** The client of release 3.0. */
   readonly reference: ClientCode;
   readonly clusters: { readonly withIds: Upstreams; readonly withoutIds: Upstreams };
 }
@@ -183,7 +183,7 @@ function compareRoutines([first, second, fresh, reference]): Violation[] {
     .filter((report) => !isDeepStrictEqual(report, fresh))
     .map((report) => `after the faults: ${JSON.stringify(report)}; a new client: ${JSON.stringify(fresh)}`);
   for (const name of Object.keys(ROUTINE))
-    if (reference.results[name] && !fresh.results[name]) texts.push(`${name} succeeds only with the client of 2.0`);
+    if (reference.results[name] && !fresh.results[name]) texts.push(`${name} succeeds only with the client of 3.0`);
   if (fresh.methods.some((method) => method !== 'POST' && method !== 'PATCH'))
     texts.push(`writes use ${fresh.methods}`);
   return texts.map((text) => ({ check: 'lasting harm', text }));

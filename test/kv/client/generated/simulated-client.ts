@@ -1,6 +1,5 @@
-// Runs a client of this code or of release 2.0 in simulated time, while its requests reach real nodes. Time stands still during each of those
+// Runs a client of this code or of release 3.0 in simulated time, while its requests reach real nodes. Time stands still during each of those
 // requests, and only one is in flight, so a seed decides the order of everything.
-import { registerHooks } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { builtRelease } from '../../../../scripts/build/built-release.mjs';
@@ -18,13 +17,8 @@ export type ClientCode = typeof CURRENT;
 /** Loads the source, since the bundle of a release hides the clock and the transport. */
 export async function releasedClient(): Promise<ClientCode> {
   const source = pathToFileURL(join(builtRelease(), 'src/')).href;
-  // The sources of 2.0 import each other as `.js`.
-  const hooks = registerHooks({
-    resolve: (name, context, next) =>
-      next(context.parentURL?.startsWith(source) ? name.replace(/^(\..*)\.js$/, '$1.ts') : name, context),
-  });
   const modules = ['client', 'clock', 'transport'].map((name) => import(`${source}kv/client/kv-${name}.ts`));
-  return Object.assign({}, ...(await Promise.all(modules).finally(() => hooks.deregister())));
+  return Object.assign({}, ...(await Promise.all(modules)));
 }
 
 export class SteppedClock extends SimulatedClock {

@@ -12,12 +12,12 @@ const LIMIT = { timeout: 30_000 };
 const builds = { current: Pool };
 
 beforeAll(async () => {
-  builds['2.0'] = (await import(pathToFileURL(join(builtRelease(), 'dist/pool/index.js')).href)).Pool;
+  builds['3.0'] = (await import(pathToFileURL(join(builtRelease(), 'dist/pool/index.js')).href)).Pool;
 }, 900_000);
 
 async function startLeader(server: JetstreamCluster, build: string, bucket: string): Promise<Pool> {
   const jetstream = { servers: server.urls };
-  const pool = await builds[build].join({ name: 'orders', member: bucket, bucket, jetstream, promiseMs: 1_000 });
+  const pool = await builds[build].join({ name: 'orders', member: bucket, bucket, jetstream, promiseMs: 3_000 });
   void pool.lead('archive', ({ signal }) => once(signal, 'abort'));
   await vi.waitUntil(() => pool.isLeader('archive'), LIMIT);
   return pool;
@@ -25,8 +25,8 @@ async function startLeader(server: JetstreamCluster, build: string, bucket: stri
 
 test.concurrent.each([
   ['current', 'current'],
-  ['current', '2.0'],
-  ['2.0', 'current'],
+  ['current', '3.0'],
+  ['3.0', 'current'],
 ])('a pool on %s and a later one on %s both lead, also after a restart', async (first, second) => {
   await using server = await JetstreamCluster.start(1);
   await using staging = await startLeader(server, first, 'staging');

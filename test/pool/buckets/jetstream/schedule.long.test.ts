@@ -60,15 +60,7 @@ test.each(BUCKET_BACKENDS)(
     const members = new Map<string, GraftProcess>();
     const start = async () => {
       const member = `m${members.size}`;
-      const flags = [
-        ...poolFlags('orders', backend),
-        '--election',
-        'report',
-        '--member',
-        member,
-        '--promise',
-        '1500ms',
-      ];
+      const flags = [...poolFlags('orders', backend), '--election', 'report', '--member', member, '--promise', '3s'];
       const program = ['sh', '-c', `${note('start')}; sleep 0.2; ${note('end')}`];
       members.set(member, kept(await GraftProcess.start(['run', ...flags, ...EVERY_SECOND, '--', ...program])));
     };
@@ -150,7 +142,7 @@ test(`a job that fails, hangs and is triggered by hand runs through ${FAULTS} ki
   const members = new Map<string, GraftProcess>();
   const start = async () => {
     const member = `m${members.size}`;
-    const flags = [...poolFlags('faulty'), '--election', 'report', '--member', member, '--promise', '1500ms'];
+    const flags = [...poolFlags('faulty'), '--election', 'report', '--member', member, '--promise', '3s'];
     members.set(member, kept(await GraftProcess.start(['run', ...flags, ...policy, '--', 'sh', '-c', script])));
   };
   for (let count = 0; count < 3; count++) await start();
@@ -211,7 +203,7 @@ test(`a job that fails, hangs and is triggered by hand runs through ${FAULTS} ki
   );
 });
 
-test('a member and the commands of release 2.0 share the pool with a schedule, and report nothing', async () => {
+test('a member and the commands of release 3.0 share the pool with a schedule, and report nothing', async () => {
   const flags = [...poolFlags('mixed'), '--promise', '3s'];
   const old = (...words: string[]) => kept(GraftProcess.startProgram(released, words));
   const member = old('run', ...flags, '--election', 'other', '--member', 'old', '--', 'sleep', '600');

@@ -1,4 +1,4 @@
-// The features of tenants.live.full.test.ts beside members and voters of release 2.0.
+// The features of tenants.live.full.test.ts beside members and voters of release 3.0.
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { builtRelease } from '../../../../scripts/build/built-release.mjs';
@@ -12,7 +12,7 @@ beforeAll(async () => {
 }, 600_000);
 
 test.each(['voters', 'jetstream'])(
-  'on %s of 2.0, members of both releases share escaped names, and a drain waits for their work',
+  'on %s of 3.0, members of both releases share escaped names, and a drain waits for their work',
   async (backend) => {
     const { join, graft, errors } = await smallServer(backend, old);
     const tenants = new Tenants();
@@ -36,7 +36,7 @@ test.each(['voters', 'jetstream'])(
   },
 );
 
-test.each(['voter', 'member'])('a list beyond max_payload is led if the %s runs 2.0', async (which) => {
+test.each(['voter', 'member'])('a list beyond max_payload is led if the %s runs 3.0', async (which) => {
   const { join, graft, errors } = await smallServer('voters', which === 'voter' ? old : current);
   const tenants = new Tenants();
   const pool = await join('a', which === 'member' ? old : current);
