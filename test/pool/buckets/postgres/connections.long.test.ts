@@ -137,39 +137,3 @@ test('mutant: if writes and reads share a transaction, a vanished member keeps i
   onTestFinished(() => spy.mockRestore());
   expect(await vanishDuring('mutant', 'read')).toBe('t');
 });
-
-test.each(['LISTEN', 'NOTIFY'])('if the server refuses %s, a handover works by polling', async (refused) => {
-  const { query } = pg.Client.prototype;
-  using queries = vi.spyOn(pg.Client.prototype, 'query').mockImplementation(function (given, ...rest) {
-    const text = given.text?.replace(new RegExp(`${refused} \\w+`), 'SELECT refused');
-    return query.call(this, text === undefined ? given : { ...given, text }, ...rest);
-  });
-  const contest = new Contest({ name: refused.toLowerCase(), postgres: server.url, promiseMs: 1_500 });
-  await Promise.all([contest.join(), contest.join()]);
-  const { pool } = await contest.leader();
-  await Promise.all([contest.nextLeader(), pool.stepDown('nightly')]);
-  expect(queries.mock.calls.some(([{ text }]) => text?.includes(refused))).toBe(true);
-  expect(contest.messages).toEqual([]);
-  contest.expectSafety();
-});
-
-test('a NOTIFY that has to wait for other transactions holds up no write', async () => {
-  const bucket = await openBucket(server.url, 'stuck');
-  const other = new pg.Client(server.url);
-  await other.connect();
-  onTestFinished(() => other.end());
-  const { query } = pg.Client.prototype;
-  // Like the server's lock for notifications, this one is taken during the commit.
-  await other.query(`CREATE TABLE stuck (id int); SELECT pg_advisory_lock(1);
-    CREATE FUNCTION stick() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
-    CREATE CONSTRAINT TRIGGER stick AFTER INSERT ON stuck INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION stick()`);
-  using queries = vi.spyOn(pg.Client.prototype, 'query').mockImplementation(function (given) {
-    return query.call(this, { ...given, text: given.text.replace(/NOTIFY \w+/, 'INSERT INTO stuck VALUES (1)') });
-  });
-  using connects = vi.spyOn(pg.Client.prototype, 'connect');
-  bucket.tell('ear', 'released', 'urgent');
-  await vi.waitUntil(() => queries.mock.calls.some(([{ text }]) => text.includes('NOTIFY')), LIMIT);
-  expect(await bucket.write('stuck.a', 0, 'renewed')).toMatchObject({ kind: 'written' });
-  expect(connects).not.toHaveBeenCalled();
-  expect(bucket.problems).toEqual([]);
-});

@@ -37,13 +37,16 @@ describe.each([
     await server[Symbol.asyncDispose]();
   });
 
-  test('ten members that start at once create the schema and the tables, and one of them leads', async () => {
+  test('ten members that start at once create the schema and the tables, and hand over without LISTEN', async () => {
+    using queries = vi.spyOn(pg.Client.prototype, 'query');
     const contest = new Contest({ postgres: front.url, postgresSchema: 'raced' });
     await Promise.all(Array.from({ length: 10 }, () => contest.join()));
     const { pool } = await contest.leader();
     await Promise.all([contest.nextLeader(), pool.close()]);
     contest.expectSafety();
     expect(contest.members.flatMap(({ codes }) => codes)).toEqual([]);
+    // PostgreSQL would wake every listener for each of the service's own notifications.
+    expect(queries.mock.calls.flatMap(([{ text }]) => text.match(/LISTEN|NOTIFY/i) ?? [])).toEqual([]);
   });
 
   test('of the writes that expect one revision exactly one succeeds, and everybody hears each once', async () => {
@@ -87,20 +90,20 @@ describe.each([
     expect([first.revision, undefined]).toContain(reader.revisions.get('replaced.a=old'));
   });
 
-  test(`an urgent notice ${isPooled ? 'waits for a poll, and no session listens' : 'wakes its receivers'}`, async () => {
-    using queries = vi.spyOn(pg.Client.prototype, 'query');
-    // Without timers, nobody polls unless woken.
+  test('a routine notice waits for the next query of its sender, and all notices for a poll', async () => {
+    // Without timers, nobody polls.
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
-    const [receiver, sender] = [await openBucket(front.url, 'woken'), await openBucket(front.url, 'woken')];
+    const [receiver, sender] = [await openBucket(front.url, 'polled'), await openBucket(front.url, 'polled')];
     sender.tell('ear', 'first', 'routine');
-    sender.tell('ear', 'second', 'urgent');
-    await sender.read('woken.a');
-    if (isPooled) vi.advanceTimersByTime(250);
+    await receiver.read('polled.a');
+    sender.tell('ear', 'second');
+    while (sender.told.length < 2) await sleep(5);
+    expect(receiver.told).toEqual([]);
+    vi.advanceTimersByTime(250);
     while (receiver.told.length < 2) await sleep(5);
     vi.useRealTimers();
     expect(receiver.told).toEqual(['first', 'second']);
-    expect(queries.mock.calls.some(([{ text }]) => /LISTEN|NOTIFY/.test(text))).toBe(!isPooled);
   });
 
   test('a message whose transaction commits after a later one is delivered, once', async () => {
