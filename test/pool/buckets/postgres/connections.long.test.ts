@@ -1,14 +1,15 @@
 // Slow logins and name servers, failovers, timeouts and vanished members.
 import dns from 'node:dns';
-import { once } from 'node:events';
-import { createServer, Socket } from 'node:net';
+import { EventEmitter, once } from 'node:events';
+import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { PASSWORD, type PostgresServer } from '../../../../scripts/harness/postgres-server.mjs';
 import { PostgresConnection } from '../../../../src/pool/buckets/postgres/postgres-connection.ts';
 import { Tables } from '../../../../src/pool/buckets/postgres/tables.ts';
 import { Pool } from '../../../../src/pool/index.ts';
+import { Cancellation } from '../../../../src/runtime/timeouts.ts';
 import { startPostgres } from '../../../support/pool-backends.ts';
 import { Contest, closedAfterTest, LIMIT, refusalOf } from './members.ts';
 import { openBucket } from './open-bucket.ts';
@@ -22,31 +23,147 @@ afterAll(() => server[Symbol.asyncDispose]());
 const login = () => ({ host: '127.0.0.1', port: server.port, user: 'graft', database: 'postgres' });
 const joinWith = (postgres) => Pool.join({ name: 'orders', postgres, initTimeoutMs: 50_000 });
 
-test.concurrent.each([
-  ['a longer timeout after the first one', {}, (calls) => calls > 1],
-  ['its connectionTimeoutMillis', { connectionTimeoutMillis: 40_000 }, (calls) => calls === 1],
-])('a login that takes four seconds succeeds with %s', async (_, options, isExpected) => {
-  const password = vi.fn(() => sleep(4_000, PASSWORD));
-  await (await joinWith({ ...login(), password, ...options })).close();
-  expect(password.mock.calls.length).toSatisfy(isExpected);
+/** A connection on fake timers, whose logins hang until the test gives them a password. */
+function withHangingLogins(options = {}) {
+  const [logins, sockets, stopped] = [new EventEmitter(), [] as Socket[], new Cancellation()];
+  const password = () => new Promise((resolve) => logins.emit('login', resolve));
+  const stream = () => sockets[sockets.push(new Socket()) - 1];
+  const connection = new PostgresConnection({
+    ...{ pg, config: { ...login(), password, stream, ...options }, timeoutMs: 3_000, signal: stopped },
+    ...{ tables: new Tables(pg, { schema: 'public', scope: 'orders' }), createsTables: true },
+  });
+  const close = () => {
+    stopped.abort();
+    connection.close();
+  };
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => {
+    close();
+    vi.useRealTimers();
+  });
+  const transact = () =>
+    connection.transact(['SELECT']).then(
+      () => 'committed',
+      ({ code, message }) => `${code}: ${message}`,
+    );
+  const attempt = async () => {
+    const result = transact();
+    const [logIn] = await once(logins, 'login');
+    const socket = sockets.at(-1);
+    return { result, logIn, closed: new Promise((resolve) => socket.once('close', resolve)) };
+  };
+  const timeOut = async (limitMs = 3_000) => {
+    const begun = await attempt();
+    vi.advanceTimersByTime(limitMs);
+    expect(await begun.result).toMatch(new RegExp(`^DRIVER_DISCONNECTED: .* took over ${limitMs} ms$`));
+    return begun;
+  };
+  const open = () => [...sockets.keys()].filter((at) => !sockets[at].destroyed);
+  return { transact, attempt, timeOut, open, sockets, close };
+}
+
+test('a member joins although each login takes longer than an attempt has', async () => {
+  const password = vi.fn(() => sleep(1_000, PASSWORD));
+  await (await joinWith({ ...login(), password, connectionTimeoutMillis: 200 })).close();
+  expect(password.mock.calls.length).toBeGreaterThan(1);
 });
 
-test('the timeout of a connection doubles from 3 s up to 30 s', async () => {
-  await using silent = createServer((socket) => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1');
-  await once(silent, 'listening');
-  const connection = new PostgresConnection({
-    ...{ pg, config: { ...login(), port: silent.address().port }, timeoutMs: 3_000 },
-    tables: new Tables(pg, { schema: 'public', scope: 'orders' }),
-    signal: new AbortController().signal,
+describe.each([
+  [3_000, {}],
+  [5_000, { connectionTimeoutMillis: 5_000 }],
+])('if attempts have %i ms,', (limitMs, options) => {
+  test('each has that long however many have hung, and the one that succeeds closes them', async () => {
+    const { attempt, timeOut, open } = withHangingLogins(options);
+    for (let count = 0; count < 15; count++) await timeOut(limitMs);
+    const { logIn, result } = await attempt();
+    logIn(PASSWORD);
+    expect([await result, open(), vi.getTimerCount()]).toEqual(['committed', [15], 0]);
   });
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  onTestFinished(() => void vi.useRealTimers());
-  for (const seconds of [3, 6, 12, 24, 30, 30]) {
-    const failure = connection.transact(['SELECT']).catch(({ message }) => message);
-    await once(silent, 'connection');
-    vi.advanceTimersByTime(seconds * 1_000);
-    expect(await failure).toContain(`took over ${seconds}000 ms`);
+
+  test('a slow login wins over a later attempt, also after one that hangs', async () => {
+    const { attempt, timeOut, open } = withHangingLogins(options);
+    await timeOut(limitMs);
+    const slow = await timeOut(limitMs);
+    const { result } = await attempt();
+    slow.logIn(PASSWORD);
+    expect([await result, open(), vi.getTimerCount()]).toEqual(['committed', [1], 0]);
+  });
+
+  test('one that has timed out is closed 30 s later', async () => {
+    const { timeOut, open } = withHangingLogins(options);
+    await timeOut(limitMs);
+    vi.advanceTimersByTime(29_999);
+    expect(open()).toEqual([0]);
+    vi.advanceTimersByTime(1);
+    expect(open()).toEqual([]);
+  });
+});
+
+test('a slow login that ends between two attempts serves the next transaction', async () => {
+  const { transact, timeOut, open } = withHangingLogins();
+  const [slow, later] = [await timeOut(), await timeOut()];
+  slow.logIn(PASSWORD);
+  await later.closed;
+  expect([await transact(), open()]).toEqual(['committed', [0]]);
+});
+
+test('of two logins that end together, one stays open', async () => {
+  const { attempt, timeOut, open } = withHangingLogins();
+  const [slow, later] = [await timeOut(), await attempt()];
+  for (const { logIn } of [slow, later]) logIn(PASSWORD);
+  expect([await later.result, open().length]).toEqual(['committed', 1]);
+});
+
+test('at most ten attempts stay open after their timeout, and those are the oldest', async () => {
+  const { timeOut, open } = withHangingLogins({ connectionTimeoutMillis: 100 });
+  for (let count = 0; count < 12; count++) await timeOut(100);
+  expect(open()).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+});
+
+test('a hanging attempt that is reset does not end a later one', async () => {
+  const { attempt, timeOut, open, sockets } = withHangingLogins();
+  const [hanging, later] = [await timeOut(), await attempt()];
+  sockets[0].destroy(new Error('reset'));
+  await hanging.closed;
+  later.logIn(PASSWORD);
+  expect([await later.result, open(), vi.getTimerCount()]).toEqual(['committed', [1], 0]);
+});
+
+test('a slow login that is refused is reported once, in place of the next timeout', async () => {
+  const { attempt, timeOut } = withHangingLogins();
+  const slow = await timeOut();
+  slow.logIn('wrong');
+  await slow.closed;
+  const { result } = await attempt();
+  vi.advanceTimersByTime(3_000);
+  expect(await result).toMatch(/^DRIVER_FAILED: .* authentication failed/);
+  await timeOut();
+});
+
+test('close() leaves no socket and no timer of any attempt, and nothing connects afterwards', async () => {
+  const { transact, attempt, timeOut, open, close } = withHangingLogins();
+  await timeOut();
+  await timeOut();
+  const { result } = await attempt();
+  close();
+  expect([await result, await transact()]).toEqual(Array(2).fill(expect.stringMatching(/^DRIVER_DISCONNECTED/)));
+  expect([open(), vi.getTimerCount()]).toEqual([[], 0]);
+});
+
+test('a class of clients that connects only after close() is closed too', async () => {
+  const token = Promise.withResolvers<void>();
+  class WithToken extends pg.Client {
+    override connect = () => token.promise.then(() => super.connect());
   }
+  const { transact, open, sockets, close } = withHangingLogins({ Client: WithToken, password: PASSWORD });
+  void transact();
+  const [socket] = sockets;
+  close();
+  await once(socket, 'close');
+  token.resolve();
+  await once(socket, 'connect');
+  await new Promise((resolve) => socket.once('close', resolve));
+  expect(open()).toEqual([]);
 });
 
 test('attempts share a lookup that hangs, and use its result', async () => {
