@@ -12,7 +12,7 @@ const BY_ORIGIN = {
   gRPC: 'ServerCredentials.createSsl() forceShutdown tryShutdown',
   NATS: `STREAM.MSG.GET allow_responses credsAuthenticator() domain handshake_first max_subscriptions response_type sync_interval tls_first
     tls.handshakeFirst urls`,
-  'PostgreSQL, pg and PgBouncer': `NODE_PG_FORCE_NATIVE NOTIFY TRUNCATE connectionTimeoutMillis onConnect
+  'PostgreSQL, pg and PgBouncer': `NODE_PG_FORCE_NATIVE TRUNCATE connectionTimeoutMillis onConnect
     pg.Client public server_login_retry synchronous_commit`,
   'Next.js': 'NEXT_MANUAL_SIG_HANDLE',
   NestJS: 'Logger',
