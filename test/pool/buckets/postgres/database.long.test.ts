@@ -7,7 +7,8 @@ import { startPostgres } from '../../../support/pool-backends.ts';
 import { Contest, closedAfterTest, LIMIT, refusalOf, urlOfNewRole } from './members.ts';
 
 async function expectLeader(postgres: string, postgresSchema: string): Promise<void> {
-  const contest = new Contest({ postgres, postgresSchema, promiseMs: 1_500 });
+  // The member need not keep its lease, and a longer one would only delay the first election.
+  const contest = new Contest({ postgres, postgresSchema, promiseMs: 2_000 });
   const { pool } = await contest.join();
   expect((await contest.leader()).codes).not.toContain('BUCKET_UNFIT');
   await pool.close();

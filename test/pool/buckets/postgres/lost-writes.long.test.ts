@@ -74,7 +74,7 @@ const LOSSES = {
 async function loseTheClaim(tool: string, loss: keyof typeof LOSSES): Promise<Contest> {
   const server = closedAfterTest(await startPostgres(tool));
   const contest = new Contest({ postgres: server.url });
-  const founder = await contest.join({ promiseMs: 500 });
+  const founder = await contest.join({ promiseMs: 2_000 });
   await contest.leader();
   await founder.pool.close();
   const restore = await LOSSES[loss](server);

@@ -6,6 +6,8 @@ import { Link } from '../../../verification/chaos/link.ts';
 import { joinAndLead, type Member, watchLeases } from '../jetstream/members.ts';
 
 export const LIMIT = { timeout: 40_000, interval: 10 };
+/** It outlasts a pause of the machine of two seconds. A new pool waits that long for its first leader. */
+export const PROMISE_MS = 4_000;
 
 /** Members that all want the election `nightly`. */
 export class Contest {
@@ -22,7 +24,10 @@ export class Contest {
   }
 
   async join(options: Partial<PoolOptions> = {}): Promise<Member> {
-    const member = await joinAndLead({ name: 'orders', ...this.#options, ...options }, 'nightly');
+    const member = await joinAndLead(
+      { name: 'orders', promiseMs: PROMISE_MS, ...this.#options, ...options },
+      'nightly',
+    );
     member.pool.on('elected', ({ election, term }) => election === 'nightly' && this.tokens.push(term));
     member.pool.on('asyncError', ({ message }) => this.messages.push(message));
     this.members.push(member);

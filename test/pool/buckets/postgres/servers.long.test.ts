@@ -8,7 +8,7 @@ import { Pool } from '../../../../src/pool/index.ts';
 import { graftHere } from '../../../cli/graft-here.ts';
 import { startPostgres } from '../../../support/pool-backends.ts';
 import { Tenants } from '../../member/tenants.ts';
-import { Contest, LIMIT, proxyOf } from './members.ts';
+import { Contest, LIMIT, PROMISE_MS, proxyOf } from './members.ts';
 import { openBucket } from './open-bucket.ts';
 
 /** Defaults of a database that the driver has to override or withstand. */
@@ -135,7 +135,7 @@ describe.each([
 
   test('names of shards, metadata and errors stay data, in any schema', async () => {
     const postgresSchema = `"; DROP \\ ' Ж`;
-    const options = { name: 'tenants', member: 'a', postgres: front.url, postgresSchema, promiseMs: 1_500 };
+    const options = { name: 'tenants', member: 'a', postgres: front.url, postgresSchema, promiseMs: PROMISE_MS };
     await using pool = await Pool.join({ ...options, metadata: { [AWKWARD]: AWKWARD } });
     pool.on('asyncError', () => undefined);
     const [tenants, name] = [new Tenants(), `o'r"k\\$$;`];

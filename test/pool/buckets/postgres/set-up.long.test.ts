@@ -11,7 +11,7 @@ import { graftHere } from '../../../cli/graft-here.ts';
 import { DIST } from '../../../support/built.ts';
 import { startPostgres } from '../../../support/pool-backends.ts';
 import { Authority } from '../../../transport/http/certificates.ts';
-import { Contest, closedAfterTest, LIMIT, proxyOf, refusalOf, urlOfNewRole } from './members.ts';
+import { Contest, closedAfterTest, LIMIT, PROMISE_MS, proxyOf, refusalOf, urlOfNewRole } from './members.ts';
 
 let server: PostgresServer;
 let ca: Buffer;
@@ -39,7 +39,7 @@ test.each([
     const postgres = await urlOfNewRole(server, role);
     const [, statements] = /^BUCKET_UNFIT: .* run: (.*)$/.exec(await refusalOf(postgres, { postgresSchema }));
     await server.sql(statements);
-    const contest = new Contest({ name: role, postgres, postgresSchema, promiseMs: 1_000 });
+    const contest = new Contest({ name: role, postgres, postgresSchema });
     await contest.join();
     expect((await contest.leader()).codes).toEqual([]);
     await vi.waitFor(async () => {
@@ -132,7 +132,7 @@ test('an exhausted pg.Pool lends its TLS settings and password function, which i
 });
 
 test('writes that keep failing are reported, although the polls between them succeed', async () => {
-  const contest = new Contest({ postgres: server.url, postgresSchema: 'full', promiseMs: 1_000 });
+  const contest = new Contest({ postgres: server.url, postgresSchema: 'full' });
   await contest.join();
   await contest.leader();
   await server.sql('ALTER TABLE "full".graft_keys ADD CONSTRAINT no_space CHECK (false) NOT VALID');
@@ -144,7 +144,7 @@ const MEMBER = `
   import { createRequire } from 'node:module';
   const [library, postgres] = process.argv.slice(1);
   const { Pool } = await import(library + '/pool/index.js');
-  const pool = await Pool.join({ name: 'exits', postgres, promiseMs: 1_000, logger: console });
+  const pool = await Pool.join({ name: 'exits', postgres, promiseMs: ${PROMISE_MS}, logger: console });
   void pool.lead('nightly', () => undefined);
   await once(process.stdin.resume(), 'end');
   await pool.close();

@@ -10,7 +10,7 @@ import { PASSWORD, type PostgresServer } from '../../../../scripts/harness/postg
 import { Pool } from '../../../../src/pool/index.ts';
 import { graftHere } from '../../../cli/graft-here.ts';
 import { startPostgres } from '../../../support/pool-backends.ts';
-import { Contest, LIMIT, refusalOf, urlOfNewRole } from './members.ts';
+import { Contest, LIMIT, PROMISE_MS, refusalOf, urlOfNewRole } from './members.ts';
 
 let server: PostgresServer;
 let sockets: { path: string } & AsyncDisposable;
@@ -88,7 +88,7 @@ test('a search path with another schema is refused, wherever it is set, and no t
 });
 
 test("members with postgresSchema 'public', or whose search path selects no schema, stay in one pool", async () => {
-  const contest = new Contest({ name: 'kept', promiseMs: 1_500 });
+  const contest = new Contest({ name: 'kept' });
   await contest.join({ postgres: withPath('staging'), postgresSchema: 'public' });
   await contest.join({ postgres: withPath('missing') });
   await contest.leader();
@@ -101,7 +101,7 @@ test("members with postgresSchema 'public', or whose search path selects no sche
 test('a search path that changes after the join does not stop the member at its next connection', async () => {
   const postgres = await urlOfNewRole(server, 'moved');
   await server.sql('ALTER ROLE moved SUPERUSER');
-  const contest = new Contest({ name: 'moved', postgres, promiseMs: 1_500 });
+  const contest = new Contest({ name: 'moved', postgres });
   const { pool } = await contest.join();
   await server.sql(
     'ALTER ROLE moved SET search_path = staging',
@@ -125,7 +125,7 @@ test('queries do not run in the async context of Pool.join or lead, but the work
   });
   onTestFinished(() => spy.mockRestore());
   await using pool = await span.run('start', () =>
-    Pool.join({ name: 'traced', postgres: server.url, promiseMs: 1_500 }),
+    Pool.join({ name: 'traced', postgres: server.url, promiseMs: PROMISE_MS }),
   );
   const work = vi.fn(() => span.getStore());
   void span.run('lead', () => pool.lead('nightly', work));
