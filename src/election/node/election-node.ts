@@ -90,8 +90,9 @@ export interface ElectionNode extends AsyncDisposable {
    * for the work to return, for at most `drainTimeoutMs` (rule 9, leadership transfer). Work must therefore not await
    * `stepDown()`, `transfer()` or `close()`: each would wait that long for the work that is waiting for it.
    *
-   * Work that returns early is done for this term, and the node remains the leader. Work that throws while the node
-   * leads ends the call: the node steps down, then the promise rejects with `WORK_FAILED` and the error as its `cause`.
+   * Work that returns early is done for this term, and the node remains the leader. Its signals still abort when that ends,
+   * and a transfer that fails afterwards calls it again. Work that throws while the node leads ends the call: its signals
+   * abort, the node steps down, then the promise rejects with `WORK_FAILED` and the error as its `cause`.
    * Until `lead()` is called again, this node then leads only if no healthy voter can (rule 10, heir). An error thrown
    * after `signal` has aborted is reported as `WORK_FAILED`, unless it is the abort itself.
    *

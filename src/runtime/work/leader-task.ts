@@ -12,14 +12,14 @@ export interface Leadership {
   /** The term that this node leads. It is the fencing token. */
   readonly term: Term;
   /**
-   * Aborts when the work must stop: leadership is lost, or is about to be transferred. Start nothing new then. Work in
-   * progress may finish only until {@link lost} aborts.
+   * Aborts when the work must stop: leadership is lost or is about to be transferred, or the work has thrown. It also
+   * does so after the work has returned. Start nothing new then. Work in progress may finish only until {@link lost} aborts.
    */
   readonly signal: AbortSignal;
   /**
-   * Aborts when another instance may start the work: at once when leadership is lost, and in a planned transfer only
-   * when `drainTimeoutMs` has passed or the lease expires. Use it to cancel work in progress. Like any event it is late
-   * in a blocked process, whereas {@link isLeader} is not.
+   * Aborts when another instance may start the work: at once when leadership is lost or the work has failed. In a planned
+   * transfer it does so only if the work fails, or outlasts `drainTimeoutMs` or the lease. Use it to cancel work in
+   * progress. Like any event it is late in a blocked process, whereas {@link isLeader} is not.
    */
   readonly lost: AbortSignal;
   /**
@@ -54,6 +54,13 @@ export interface LeaderTaskDeps {
   readonly timers: Timers;
 }
 
+/** One call of the work, with the controllers of its `signal` and `lost`. */
+interface Run {
+  readonly term: Term;
+  readonly stop: AbortController;
+  readonly lost: AbortController;
+}
+
 /** One call of `lead()`. Starts its work with each leadership, one run at a time, until it is stopped. */
 export class LeaderTask {
   /**
@@ -67,12 +74,11 @@ export class LeaderTask {
   /** That of the call of `lead()`, for the work and for the listeners of its signals. */
   readonly #context = new AsyncContext();
   readonly #outcome = Promise.withResolvers<void>();
-  #abort: AbortController | undefined;
-  #lost: AbortController | undefined;
+  /** Kept until the run has both returned and been told to stop, since it may have left a timer or a branch running. */
+  #current: Run | undefined;
+  /** Defined until the current run has returned. */
   #running: Promise<void> | undefined;
   #leaderTerm: Term | undefined;
-  /** The last term in which the work returned by itself. It is not restarted in that term. */
-  #doneTerm: Term | undefined;
   #stopped = false;
   #isFailing = false;
   #hasReason = false;
@@ -90,9 +96,10 @@ export class LeaderTask {
 
   get state(): WorkState {
     if (this.#hasFailed) return 'failed';
-    if (this.#abort?.signal.aborted) return 'stopping';
-    if (this.#abort !== undefined) return this.#isFailing ? 'failing' : 'running';
-    return this.#leaderTerm !== undefined && this.#leaderTerm === this.#doneTerm ? 'done' : 'waiting';
+    if (this.#current === undefined) return 'waiting';
+    if (this.#running === undefined) return 'done';
+    if (this.#current.stop.signal.aborted) return 'stopping';
+    return this.#isFailing ? 'failing' : 'running';
   }
 
   get isBackingOff(): boolean {
@@ -107,11 +114,11 @@ export class LeaderTask {
     if (this.#stopped) return;
     this.#leaderTerm = term;
     if (this.#running === undefined) {
-      if (this.#doneTerm !== term && !this.#hasFailed) this.#run(term);
+      if (this.state === 'waiting') this.#run(term);
       void this.#deps.changed();
       return;
     }
-    if (this.#abort?.signal.aborted !== true) return;
+    if (this.state !== 'stopping') return;
     this.#deps.report(
       new GraftError(
         'WORK_FAILED',
@@ -124,14 +131,24 @@ export class LeaderTask {
   /** Aborts the work, since leadership has ended or is about to. Resolves when the current run has returned. */
   async halt(reason: GraftError): Promise<void> {
     this.#leaderTerm = undefined;
-    this.#context.run(() => this.#abort?.abort(reason));
+    const run = this.#current;
+    if (run !== undefined && this.#running === undefined) {
+      this.#current = undefined;
+      // A handover may begin when the lease has already expired, as after a pause. This is the run's last notice.
+      if (!this.#deps.isLeader(run.term)) this.#abort(run.lost, reason);
+    }
+    this.#abort(run?.stop, reason);
     void this.#deps.changed();
     await this.#running;
   }
 
   /** Tells the current run that another instance may start the work from now on. */
   signalLost(reason: GraftError): void {
-    this.#context.run(() => this.#lost?.abort(reason));
+    this.#abort(this.#current?.lost, reason);
+  }
+
+  #abort(controller: AbortController | undefined, reason: GraftError): void {
+    this.#context.run(() => controller?.abort(reason));
   }
 
   /**
@@ -150,19 +167,22 @@ export class LeaderTask {
   }
 
   #run(term: Term): void {
-    const abort = new AbortController();
-    this.#abort = abort;
-    this.#lost = new AbortController();
+    const run = { term, stop: new AbortController(), lost: new AbortController() };
+    this.#current = run;
     this.#isFailing = false;
     const startMs = this.#deps.nowMs();
-    this.#running = this.#attempt(term, abort.signal, this.#lost.signal).then((failure) => {
+    this.#running = this.#attempt(term, run.stop.signal, run.lost.signal).then((failure) => {
       this.#running = undefined;
-      this.#abort = undefined;
-      this.#lost = undefined;
-      if (!abort.signal.aborted) this.#doneTerm = term;
-      if (failure !== undefined && !this.#stopped) void this.#fail(failure, this.#deps.nowMs() - startMs);
+      if (failure !== undefined || run.stop.signal.aborted) this.#current = undefined;
+      if (failure !== undefined) {
+        // The failure is recorded first, since a listener of the signals may close the node or end the process.
+        if (!this.#stopped) void this.#fail(failure, this.#deps.nowMs() - startMs);
+        // `Promise.all` rejects while its other branches are still running.
+        this.#abort(run.lost, failure);
+        this.#abort(run.stop, failure);
+      }
       const next = this.#leaderTerm;
-      if (next !== undefined && abort.signal.aborted && !this.#stopped) this.#run(next);
+      if (next !== undefined && this.state === 'waiting' && !this.#stopped) this.#run(next);
       void this.#deps.changed();
     });
   }
@@ -196,7 +216,7 @@ export class LeaderTask {
 
   #setFailing(isFailing: boolean, reason: string | undefined, signal: AbortSignal): void {
     // A run that has returned must not change the state of its successor.
-    if (this.#abort?.signal !== signal) return;
+    if (this.#current?.stop.signal !== signal) return;
     this.#isFailing = isFailing;
     this.#hasReason = typeof reason === 'string';
     void this.#deps.changed();
@@ -225,13 +245,14 @@ export class LeaderTask {
       const failure = new GraftError('WORK_FAILED', text, { cause });
       if (!signal.aborted) return failure;
       this.#deps.report(failure);
+      this.signalLost(failure);
       return undefined;
     }
   }
 }
 
 /** Libraries often wrap an abort in an error of their own, as execa does. That of axios has only its code. */
-function isCausedByAbort(thrown: unknown, signals: readonly AbortSignal[]): boolean {
+export function isCausedByAbort(thrown: unknown, signals: readonly AbortSignal[]): boolean {
   let error = thrown;
   try {
     for (let depth = 0; depth < MAX_CAUSES; depth++) {

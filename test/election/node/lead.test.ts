@@ -579,8 +579,8 @@ describe('draining the work before a handover', () => {
       terms: [1, 1],
       running: true,
     });
-    // Work that had already returned is done for this term, and is not restarted.
-    expect(done).toEqual([1]);
+    // The drain has also stopped whatever the work that had returned left running, so that work starts again too.
+    expect(done).toEqual([1, 1]);
     expect(other.node.leader).toBe(leader.node.id);
   });
 
