@@ -1,8 +1,8 @@
-import { GraftError } from '../base/errors.ts';
+import { causeText, GraftError } from '../base/errors.ts';
 import { bindContext } from '../runtime/async-context.ts';
 import type { Timer, Timers } from '../runtime/clock.ts';
 import { ChildSignal, onAbort } from '../runtime/timeouts.ts';
-import type { Leadership } from '../runtime/work/leader-task.ts';
+import { isCausedByAbort, type Leadership } from '../runtime/work/leader-task.ts';
 import { sleepOrThrow } from '../runtime/work/sleep.ts';
 import type { RunStatus } from './core/schedule.ts';
 import { RunInterrupted, type ScheduledJob, type ScheduledRun } from './options.ts';
@@ -72,6 +72,12 @@ export async function attemptJob(
   } catch (cause) {
     const { isHung } = controls;
     if (timeout !== undefined) return { state: 'failed', cause: timeout, isHung };
+    if (!controls.hasStoppedAsAsked(cause)) {
+      // `Promise.all` rejects while its other branches are still running. They must not overlap with the next attempt.
+      const reason = new GraftError('WORK_FAILED', `the attempt has failed: ${causeText(cause)}`, { cause });
+      lost.abort(reason);
+      stop.abort(reason);
+    }
     // This includes a job that is still left alone: a service that shuts down may close what the job uses.
     const isEnding = leadership.signal.aborted || !leadership.isLeader();
     return { state: isEnding || cause instanceof RunInterrupted ? 'interrupted' : 'failed', cause, isHung };
@@ -107,6 +113,14 @@ class RunControls {
    */
   get wasAskedToStop(): boolean {
     return this.#wasDenied || [...this.#takenSignals].some(({ aborted }) => aborted);
+  }
+
+  /** Whether an attempt that has ended with `cause` has only obeyed its `signal`, as in a clean handover. */
+  hasStoppedAsAsked(cause: unknown): boolean {
+    const { stop, lost } = this;
+    return (
+      stop.signal.aborted && (cause instanceof RunInterrupted || isCausedByAbort(cause, [stop.signal, lost.signal]))
+    );
   }
 
   runFor({ atMs, attempt, isManual }: RunStatus, timers: Timers): ScheduledRun {

@@ -24,8 +24,8 @@ import type { CronLike } from './cron.ts';
 /** One run, as a scheduled job receives it. */
 export interface ScheduledRun extends Omit<Leadership, 'setFailing'> {
   /**
-   * Aborts when the job must stop: at its timeout, when leadership is lost, or `drainTimeoutMs` after a planned handover has
-   * begun. The run then does not count as finished.
+   * Aborts when the job must stop: at its timeout, when it throws, when leadership is lost, or `drainTimeoutMs` after a planned
+   * handover has begun. The run then does not count as finished.
    */
   readonly signal: AbortSignal;
   /** The time for which the run was scheduled. It is the same in every attempt, so it can be an idempotency key. */
