@@ -114,7 +114,9 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
   #publishPosition(): void {
     const [last, position] = [this.#position, this.reporter.hooks.position()];
     const areBytes = last instanceof Uint8Array && position instanceof Uint8Array;
-    if (areBytes ? Buffer.compare(last, position) === 0 : last === position) return;
+    // `Buffer.compare` can abort Node.js 26 once its caller is optimized.
+    const isSame = areBytes && last.length === position.length && last.every((byte, at) => byte === position[at]);
+    if (isSame || last === position) return;
     this.#position = position;
     this.#link.post({ kind: 'position', position });
   }
