@@ -5,6 +5,7 @@
 //   machine.ts          runs one process after another, on a drifting clock and a simulated disk
 //   fault-injector.ts   starts and ends network, process and disk faults
 //   monitor.ts          dispatches events to invariants, listeners and the trace (report.ts)
+//   work-watch.ts       checks that the leader work of earlier terms has been told to stop
 
 import { AssertionError } from 'node:assert';
 import { GraftError } from '../../base/errors.ts';

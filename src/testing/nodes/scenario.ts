@@ -2,8 +2,10 @@ import { checkOptions, type OptionGroup, type OptionNames } from '../../base/opt
 import { drainingWork } from '../engine/machine.ts';
 import { describeRun, type FailureOptions } from '../engine/report.ts';
 import { Playback, type RunReport, runScenario, type Scenario, type ShrunkRun, shrinkRun } from '../engine/runner.ts';
+import { WorkWatch } from '../engine/work-watch.ts';
 import { drawPlan } from './draw-plan.ts';
 import { describeEvent, type Hearer, type Invariant, type WorldEvent, type WorldView } from './events.ts';
+import { clocksKeepTime, quorumsOverlap } from './invariants/ground-rules.ts';
 import { healingMs } from './invariants/liveness.ts';
 import type { ServiceFactory } from './machine.ts';
 import { describeFault, describePlan, type Fault, type Plan } from './plan.ts';
@@ -64,7 +66,13 @@ export function nodeScenario(service?: ServiceFactory, beforeHealing?: Phase): S
     describeFault,
     describeEvent,
     start(plan, observers, untilStep) {
-      const world = new World({ plan, service: service ?? plannedService(plan), ...observers });
+      const watch = new WorkWatch();
+      // Work may overlap where leases do.
+      const invariants = [
+        ...(observers.invariants ?? []),
+        ...(quorumsOverlap(plan) && clocksKeepTime(plan) ? [watch] : []),
+      ];
+      const world = new World({ plan, service: service ?? plannedService(plan, watch), ...observers, invariants });
       return { world, done: play(world, new Playback<Fault>(world, untilStep), beforeHealing) };
     },
   };
@@ -108,12 +116,19 @@ async function play(world: World, playback: Playback<Fault>, beforeHealing: Phas
   world.end();
 }
 
-/** The application of a drawn plan: none, or work under `lead()` that takes time to drain (rule 9, leadership transfer). */
-function plannedService({ drainMs }: Plan): ServiceFactory {
+/**
+ * The application of a drawn plan: none, or work under `lead()` that takes time to drain (rule 9, leadership transfer),
+ * beside work that returns at once.
+ */
+function plannedService({ drainMs }: Plan, watch: WorkWatch): ServiceFactory {
   if (drainMs === undefined) return () => ({});
-  return ({ clock }) => ({
-    async run(node) {
-      if (!node.status().observer) await node.lead(drainingWork(clock, drainMs));
-    },
-  });
+  return ({ id, clock }) => {
+    const watched = watch.forProcess(id);
+    const works = [drainingWork(clock, drainMs), () => undefined];
+    return {
+      async run(node) {
+        if (!node.status().observer) await Promise.all(works.map((work) => node.lead(watched(work))));
+      },
+    };
+  };
 }

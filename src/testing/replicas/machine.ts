@@ -10,6 +10,7 @@ import { openSimulatedLog } from '../disk/simulated-log-storage.ts';
 import type { Note } from '../engine/coverage.ts';
 import { DiskMachine, type MachineDeps, type Program, type SimulatedProcess } from '../engine/machine.ts';
 import type { EngineEvent } from '../engine/simulation.ts';
+import type { WorkWatch } from '../engine/work-watch.ts';
 import type { ReplicaFault, ReplicaPlan } from './plan.ts';
 
 /** An event in a world of replicas. `by` is the id of a machine. */
@@ -34,6 +35,7 @@ export interface ReplicaProgram extends Program {
 export interface Workload<Runs extends ReplicaProgram> {
   /** False once the clients should stop. */
   readonly hasClients: boolean;
+  readonly workWatch: WorkWatch;
   startReplica(options: ReplicationOptions & { readonly storage: LogStorage }): Promise<Runs>;
   /** Performs one client operation. Failures are expected under faults, so it must not reject for them. */
   operate(program: Runs, random: Rng): Promise<void>;
@@ -109,7 +111,7 @@ export class ReplicaMachine<Runs extends ReplicaProgram> extends DiskMachine<Run
   }
 
   protected async run(process: SimulatedProcess<Runs>): Promise<void> {
-    const { machines, reads, snapshotAfterBytes, clientsPerReplica, worksAlone = this.id } = this.deps.plan;
+    const { machines, reads, snapshotAfterBytes, clientsPerReplica, worksAlone } = this.deps.plan;
     const { clock, driver, rng, isAlive } = process;
     const program = await this.#workload.startReplica({
       cluster: { name: REPLICA_CLUSTER_NAME, voters: machines.map(({ id }) => id) },
@@ -125,8 +127,9 @@ export class ReplicaMachine<Runs extends ReplicaProgram> extends DiskMachine<Run
     });
     if (!isAlive()) return;
     process.program = program;
-    if (worksAlone !== this.id) {
-      program.replica.lead(() => Promise.reject(new Error('the work has failed'))).catch(() => undefined);
+    if (worksAlone !== undefined) {
+      const work = () => (worksAlone === this.id ? undefined : Promise.reject(new Error('the work has failed')));
+      program.replica.lead(this.#workload.workWatch.forProcess(this.id)(work)).catch(() => undefined);
     }
     const clients = Array.from({ length: clientsPerReplica }, () => this.#runClient(program, process));
     await Promise.all([this.#awaitPromotion(program, clock), ...clients]);

@@ -8,6 +8,7 @@ import type { InvariantLabel, InvariantOf, Observers } from '../engine/monitor.t
 import { describeCommonEvent } from '../engine/report.ts';
 import { Playback, type Scenario } from '../engine/runner.ts';
 import { Simulation } from '../engine/simulation.ts';
+import { WorkWatch } from '../engine/work-watch.ts';
 import type { FrameFacts } from '../network/memory-network.ts';
 import { type ReplicaEvent, ReplicaMachine, type ReplicaProgram, type Workload } from './machine.ts';
 import {
@@ -58,10 +59,13 @@ export abstract class ReplicaWorld<Runs extends ReplicaProgram>
   implements Workload<Runs>
 {
   hasClients = true;
+  readonly workWatch: WorkWatch;
   protected readonly machines: readonly ReplicaMachine<Runs>[];
 
   constructor(plan: ReplicaPlan, { invariants = [], hearers = [] }: ReplicaObservers = {}) {
-    super(plan, { invariants: [NO_IMPOSSIBLE_ERROR, ...invariants], hearers });
+    const workWatch = new WorkWatch();
+    super(plan, { invariants: [NO_IMPOSSIBLE_ERROR, workWatch, ...invariants], hearers });
+    this.workWatch = workWatch;
     this.machines = plan.machines.map((machine) => new ReplicaMachine(machine, this, this.deps));
     for (const machine of this.machines) this.addMachine(machine);
   }
