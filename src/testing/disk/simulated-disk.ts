@@ -1,4 +1,5 @@
 import type { Rng } from '../../base/random.ts';
+import { areSameBytes } from '../../base/same-bytes.ts';
 import type { Overwrite } from '../../storage/files/durable-writes.ts';
 import type { FileIdentity, LogFileHandle, SegmentFileSystem } from '../../storage/files/file-system.ts';
 
@@ -200,7 +201,7 @@ async function overwrite(inode: Inode, { bytes, position }: Overwrite, passage: 
       // Only the written range reaches the disk. Other unsynced bytes stay in the cache, as with O_DSYNC.
       const written = inode.cached.subarray(position, position + bytes.length);
       const synced = patched(inode.synced, { bytes: written, position });
-      inode.synced = Buffer.compare(synced, inode.cached) === 0 ? inode.cached : synced;
+      inode.synced = areSameBytes(synced, inode.cached) ? inode.cached : synced;
     });
   } finally {
     inode.isDirty = wasDirty;

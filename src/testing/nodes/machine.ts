@@ -1,6 +1,7 @@
 import { GraftError } from '../../base/errors.ts';
 import { parseNodeId } from '../../base/names.ts';
 import type { Rng } from '../../base/random.ts';
+import { areSameBytes } from '../../base/same-bytes.ts';
 import type { State } from '../../base/states.ts';
 import { checkHandler, type Handler } from '../../election/node/handler.ts';
 import { Node } from '../../election/node/node.ts';
@@ -200,7 +201,7 @@ export class NodeMachine extends DiskMachine<Node, Plan, WorldEvent> implements 
     const survivor = this.drive.survivor(LOG_PATH);
     if (survivor === undefined || survivor === this.#survivor) return;
     // A process that starts rewrites what it has read, which need not be decoded again.
-    const isKnown = this.#survivor !== undefined && Buffer.compare(survivor, this.#survivor) === 0;
+    const isKnown = this.#survivor !== undefined && areSameBytes(survivor, this.#survivor);
     this.#survivor = survivor;
     if (!isKnown) this.#durable = decodeLog(survivor, LOG_PATH);
     const found = this.condition !== 'down' && this.program === undefined;

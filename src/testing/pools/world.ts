@@ -1,5 +1,6 @@
 import { AssertionError } from 'node:assert';
 import { checkOptions, type OptionGroup, type OptionNames } from '../../base/options.ts';
+import { areSameBytes } from '../../base/same-bytes.ts';
 import type { PoolMessage } from '../../pool/core/messages.ts';
 import type { Pool } from '../../pool/member/pool.ts';
 import type { Voter } from '../../pool/voter/voter.ts';
@@ -176,7 +177,7 @@ export class PoolWorld extends Simulation<PoolPlan, PoolFault, PoolWorldEvent, P
   }
 
   protected frameEvent(kind: 'sent' | 'delivered' | 'lost', from: string, { to, bytes }: FrameFacts): PoolWorldEvent {
-    if (this.#decoded === undefined || Buffer.compare(this.#decoded.bytes, bytes) !== 0) {
+    if (this.#decoded === undefined || !areSameBytes(this.#decoded.bytes, bytes)) {
       this.#decoded = { bytes, message: decodePoolMessage(publishedIn(bytes).payload) };
     }
     return { kind, from, to, message: this.#decoded.message };

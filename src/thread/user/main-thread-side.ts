@@ -6,6 +6,7 @@ import { leaseLeftMs } from '../../base/lease.ts';
 import type { Term } from '../../base/messages.ts';
 import { isNodeId, type NodeId } from '../../base/names.ts';
 import type { StateChange } from '../../base/node-events.ts';
+import { areSameBytes } from '../../base/same-bytes.ts';
 import type { State } from '../../base/states.ts';
 import type { Settings } from '../../election/core/options.ts';
 import { NOTHING_MEASURED } from '../../election/core/tuning/measured.ts';
@@ -114,9 +115,7 @@ export class MainThreadSide implements NodeBackend, WorkerListener {
   #publishPosition(): void {
     const [last, position] = [this.#position, this.reporter.hooks.position()];
     const areBytes = last instanceof Uint8Array && position instanceof Uint8Array;
-    // `Buffer.compare` can abort Node.js 26 once its caller is optimized.
-    const isSame = areBytes && last.length === position.length && last.every((byte, at) => byte === position[at]);
-    if (isSame || last === position) return;
+    if (areBytes ? areSameBytes(last, position) : last === position) return;
     this.#position = position;
     this.#link.post({ kind: 'position', position });
   }
