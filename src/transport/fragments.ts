@@ -1,6 +1,8 @@
 // Carries pool messages that exceed the server's `max_payload` in several payloads. A message that fits is sent as it
 // is. The layout is in docs/internals/formats.md.
+
 import { createHash } from 'node:crypto';
+import { areSameBytes } from '../base/same-bytes.ts';
 import type { ChannelDriver } from './channel-driver.ts';
 
 /** Neither protobuf nor JSON can start with a zero byte. */
@@ -46,7 +48,7 @@ export class Reassembler {
     if (payload[0] !== 0 || payload.length <= HEADER_BYTES) return payload;
     const header = Buffer.from(payload.buffer, payload.byteOffset, HEADER_BYTES);
     const [count, index] = [header.readUInt16BE(COUNT_AT), header.readUInt16BE(INDEX_AT)];
-    if (!MAGIC.equals(header.subarray(0, DIGEST_AT)) || index >= count) return payload;
+    if (!areSameBytes(MAGIC, header.subarray(0, DIGEST_AT)) || index >= count) return payload;
     const key = `${subject} ${header.toString('hex', DIGEST_AT, INDEX_AT)}`;
     const parts = this.#pending.get(key) ?? new Map<number, Uint8Array>();
     if (parts.has(index)) return undefined;
@@ -59,7 +61,7 @@ export class Reassembler {
     }
     this.#drop(key);
     const message = Buffer.concat([...parts].sort(([one], [other]) => one - other).map(([, bytes]) => bytes));
-    return digestOf(message).equals(header.subarray(DIGEST_AT, COUNT_AT)) ? message : undefined;
+    return areSameBytes(digestOf(message), header.subarray(DIGEST_AT, COUNT_AT)) ? message : undefined;
   }
 
   #evict(): void {

@@ -1,3 +1,4 @@
+import { areSameBytes } from '../../base/same-bytes.ts';
 import { WireWriter } from '../../wire/protobuf.ts';
 import type { GrpcNode } from './grpc-links.ts';
 import type { GrpcServerLike } from './import-grpc.ts';
@@ -48,8 +49,8 @@ export class HealthService {
   }
 
   #statusFor({ request }: ServerCall): number {
-    const isWholeServer = request.length === 0 || request.equals(Buffer.of(0x0a, 0));
-    if (!isWholeServer && !request.equals(this.#ownName)) return HEALTH.serviceUnknown;
+    const isWholeServer = request.length === 0 || areSameBytes(request, Buffer.of(0x0a, 0));
+    if (!isWholeServer && !areSameBytes(request, this.#ownName)) return HEALTH.serviceUnknown;
     return this.#node.served === undefined ? HEALTH.notServing : HEALTH.serving;
   }
 }

@@ -1,5 +1,7 @@
 // The bounded queues of a node's messages to one peer: one for the election, and one for each peer channel.
+
 import type { MessageKind } from '../../base/messages.ts';
+import { areSameBytes } from '../../base/same-bytes.ts';
 
 /** The counts of one peer, for the node's status. */
 export interface PeerCounts {
@@ -139,6 +141,6 @@ export class ChannelQueue {
 
   /** A snapshot chunk is resent while its response is late. On a slow link, the duplicates would delay it further. */
   #isQueued(frame: Buffer): boolean {
-    return frame.length >= MIN_DEDUPLICATED_BYTES && this.#frames.some((other) => other.equals(frame));
+    return frame.length >= MIN_DEDUPLICATED_BYTES && this.#frames.some((other) => areSameBytes(other, frame));
   }
 }
