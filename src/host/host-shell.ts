@@ -188,6 +188,7 @@ export class HostShell<Group> implements LinkListener, CatalogueListener, Perfor
       monitor: this.#monitor,
       ...{ id, cluster: membership.name, driver: rpc, clock, timings, listener: this },
       incarnation: drawIncarnation(rng),
+      storageId: log.storageId,
       clusterId: () => catalogue.control.clusterId,
       report: (error) => this.report(error),
       ended: (error) => this.fail(error),

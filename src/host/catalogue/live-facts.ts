@@ -1,5 +1,6 @@
 import type { HostVitals } from '../../base/host-vitals.ts';
 import type { GroupNumber, NodeId } from '../../base/names.ts';
+import type { StorageId } from '../../election/core/seats.ts';
 import type { MembershipView } from '../../replica/core/membership/membership-view.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { CATALOGUE_VERSION } from '../core/catalogue-records.ts';
@@ -87,6 +88,10 @@ export class LiveFacts implements HostFacts {
 
   silentSinceMs(id: NodeId): number | undefined {
     return this.isReachable(id) ? undefined : (this.#silentSinceMs.get(id) ?? this.#sources.clock.nowMs());
+  }
+
+  storageIdOf(id: NodeId): StorageId | undefined {
+    return id === this.id ? this.log.storageId : this.#sources.beats.storageIdOf(id);
   }
 
   /** Whether that host is this one, or has answered a beat that was sent since then. */

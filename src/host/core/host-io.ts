@@ -29,6 +29,8 @@ export interface HostFacts {
   readonly log: { readonly storageId: StorageId; readonly mark: GroupNumber };
   /** Since when a host has answered no beats. Undefined if it is reachable, or is this one. */
   silentSinceMs(id: NodeId): number | undefined;
+  /** The directory on which a reachable host runs, if it says so. No `changed` input follows when this changes. */
+  storageIdOf(id: NodeId): StorageId | undefined;
   /** Since when a host has been down without a break, for whichever reasons (rule G33, condition). */
   downSinceMs(id: NodeId): number | undefined;
   /**

@@ -40,7 +40,8 @@ export function choiceOf(facts: HostFacts, copies: number, moved?: Listing): Hos
   const room = new HostRoom(facts);
   const full = hosts.filter((id) => !facts.hasRoom(id) || (moved !== undefined && !room.fits(moved, id)));
   const avoiding = (...conditions: readonly HostCondition[]): HostChoice => {
-    const silent = hosts.filter((id) => ['silent', 'diskFailed', ...conditions].includes(conditionOf(facts, id)));
+    const avoided = ['diskFailed', ...conditions];
+    const silent = hosts.filter((id) => !isAvailableToFound(facts, id) || avoided.includes(conditionOf(facts, id)));
     return { copies, hosts, silent, full };
   };
   const isPossible = (choice: HostChoice): boolean =>
@@ -63,6 +64,20 @@ export function votersAmong(members: readonly MemberRole[]): readonly NodeId[] {
 
 export function isReachable(facts: HostFacts, id: NodeId): boolean {
   return facts.silentSinceMs(id) === undefined;
+}
+
+/**
+ * Rule G3: whether a new group may count on this host for its majority. A silent one may have lost its disk, and a directory
+ * that the catalogue has not admitted may be that of a second process with the same id, which is about to close.
+ */
+export function isAvailableToFound(facts: HostFacts, id: NodeId): boolean {
+  return isReachable(facts, id) && !hasOtherDirectory(facts, id);
+}
+
+/** Whether a host answers from another directory than the catalogue has for it, as it does just after a lost disk. */
+export function hasOtherDirectory(facts: HostFacts, id: NodeId): boolean {
+  const storageId = facts.storageIdOf(id);
+  return storageId !== undefined && facts.hosts.some((host) => host.id === id && host.storageId !== storageId);
 }
 
 export function silentAmong(facts: HostFacts, ids: readonly NodeId[]): readonly NodeId[] {

@@ -4,6 +4,7 @@ import type { Instant } from '../../base/instants.ts';
 import type { Incarnation } from '../../base/messages.ts';
 import type { GroupNumber, NodeId } from '../../base/names.ts';
 import type { Timings } from '../../base/timings.ts';
+import type { StorageId } from '../../election/core/seats.ts';
 import { toGraftError } from '../../replica/log/replica-log.ts';
 import { type Clock, instantOf } from '../../runtime/clock.ts';
 import { StepLoop } from '../../runtime/step-loop.ts';
@@ -38,6 +39,7 @@ export interface VitalsExchange {
 export interface HostLinksOptions extends Omit<BundleLaneOptions, 'name' | 'receive'> {
   readonly clock: Clock;
   readonly incarnation: Incarnation;
+  readonly storageId: StorageId;
   readonly timings: Timings;
   readonly listener: LinkListener;
   readonly heaps: Pick<HostHeaps, 'ownLevel' | 'received'>;
@@ -175,7 +177,7 @@ export class HostLinks {
   }
 
   #perform(effect: BeatsEffect): void {
-    const { listener, clock } = this.#options;
+    const { listener, clock, storageId } = this.#options;
     if (effect.kind === 'sendBeat') {
       if (this.beats.isReachable(effect.to)) this.pace.sent(effect.to, effect.beat.number, clock.nowMs());
       else this.pace.forget(effect.to);
@@ -185,7 +187,7 @@ export class HostLinks {
       });
     } else if (effect.kind === 'sendAnswer') {
       const session = this.requests.sessions.offer(effect.to, effect.answer.beatIncarnation);
-      this.lanes.beats.sendNow(effect.to, { answer: { session, ...effect.answer } });
+      this.lanes.beats.sendNow(effect.to, { answer: { session, storageId, ...effect.answer } });
     } else if (effect.kind === 'reachability') listener.onReachability();
     else listener.onCovers(effect);
   }

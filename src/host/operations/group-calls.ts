@@ -6,6 +6,7 @@ import type { WaitLimits } from '../catalogue/reconciler.ts';
 import { awaitsRestore } from '../core/awaited-groups.ts';
 import type { CheckedPlacement, Listing } from '../core/catalogue-records.ts';
 import { unknownGroup } from '../core/catalogue-state.ts';
+import { FoundingRules } from '../core/founding-rules.ts';
 import { obstacleOf, placementRefusal, refillRefusal, stalledRefill, upgradeRefusal } from '../core/refusals.ts';
 import { discardRefusal } from '../core/restore-refusals.ts';
 import { footprintOf, HostRoom } from '../core/room.ts';
@@ -141,17 +142,22 @@ export class GroupCalls<Group> {
 
   /** Creates a group, on whichever hosts, unless this host's catalogue lists it. */
   async create(name: string, options: MoveOptions): Promise<void> {
-    const { catalogue, disk, limits, settings } = this.#host;
+    const { catalogue, disk, facts, limits, settings } = this.#host;
     const { signal } = options;
+    const founding = new FoundingRules(facts);
+    const isListed = (): boolean => catalogue.machine.listings.has(name);
     // The command creates nothing while a restore is pending, so it is repeated if that is abandoned.
-    while (!catalogue.machine.listings.has(name)) {
+    while (!isListed()) {
       if (this.#isBlocked(name)) {
         await this.#untilRestored(name, signal);
         continue;
       }
       const placement = await this.checkHosts(name, options);
       const { choice, voters } = placement;
-      const seats = catalogue.seatsFor(choice?.hosts ?? voters);
+      const check = (): GraftError | undefined => (isListed() ? undefined : founding.refusal(name, voters));
+      const refusal = choice ? undefined : await lastingRefusal(this.#host, check, { signal });
+      if (refusal !== undefined) throw refusal;
+      const seats = founding.withCurrentDirectories(catalogue.seatsFor(choice?.hosts ?? voters));
       const [what, hosts] = [`the new group ${describe(name)}`, seats.map(({ voter }) => voter)];
       const noRoom = choice ? undefined : (limits.heaps.refusal(what, voters) ?? disk.refusal(what, hosts));
       if (noRoom !== undefined) throw noRoom;

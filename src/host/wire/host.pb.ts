@@ -263,11 +263,11 @@ export function checkCoverRefusal(what: string, m: RawCoverRefusal) {
 
 export interface BeatAnswer {
   beatIncarnation: number; beatNumber: number; epoch: EpochName; acknowledged: number; notices: readonly CoverNotice[];
-  session?: number | undefined; grantMs?: number | undefined;
+  session?: number | undefined; grantMs?: number | undefined; storageId?: number | undefined;
 }
 export interface RawBeatAnswer {
   beatIncarnation: WireInteger; beatNumber: WireInteger; epoch: RawEpochName | undefined; acknowledged: WireInteger;
-  notices: RawCoverNotice[]; session: WireInteger; grantMs: number;
+  notices: RawCoverNotice[]; session: WireInteger; grantMs: number; storageId: WireInteger;
 }
 export function writeBeatAnswer(w: WireWriter, m: BeatAnswer): WireWriter {
   if (m.beatIncarnation) w.tag(8).integer(m.beatIncarnation);
@@ -277,10 +277,14 @@ export function writeBeatAnswer(w: WireWriter, m: BeatAnswer): WireWriter {
   for (const each of m.notices) writeCoverNotice(w.begin(42), each).ldelim();
   if (m.session) w.tag(48).integer(m.session);
   if (m.grantMs) w.tag(56).uint32(m.grantMs);
+  if (m.storageId) w.tag(64).integer(m.storageId);
   return w;
 }
 export function readBeatAnswer(r: WireReader, m?: RawBeatAnswer): RawBeatAnswer {
-  m ??= { beatIncarnation: 0, beatNumber: 0, epoch: undefined, acknowledged: 0, notices: [], session: 0, grantMs: 0 };
+  m ??= {
+    beatIncarnation: 0, beatNumber: 0, epoch: undefined, acknowledged: 0, notices: [], session: 0, grantMs: 0,
+    storageId: 0,
+  };
   while (r.pos < r.len) {
     const tag = r.tag();
     if (tag === 8) m.beatIncarnation = r.integer();
@@ -290,6 +294,7 @@ export function readBeatAnswer(r: WireReader, m?: RawBeatAnswer): RawBeatAnswer 
     else if (tag === 42) m.notices.push(r.nested(readCoverNotice, undefined));
     else if (tag === 48) m.session = r.integer();
     else if (tag === 56) m.grantMs = r.uint32();
+    else if (tag === 64) m.storageId = r.integer();
     else r.skipField(tag);
   }
   return m;
@@ -303,6 +308,7 @@ export function checkBeatAnswer(what: string, m: RawBeatAnswer) {
     notices: m.notices.map((each) => checkCoverNotice(what, each)),
     session: m.session ? readInteger(what, 'Session', m.session) : undefined,
     ...(m.grantMs ? { grantMs: m.grantMs } : undefined),
+    ...(m.storageId ? { storageId: readInteger(what, 'StorageId', m.storageId) } : undefined),
   };
 }
 

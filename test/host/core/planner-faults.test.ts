@@ -21,6 +21,7 @@ function proposals(listings, { ids = 'abcde', silent = '', full = '', retiring =
     silentSinceMs: (id) => (silent.includes(id) ? 0 : undefined),
     downSinceMs: (id) => (silent.includes(id) ? 0 : undefined),
     vitalsOf: () => undefined,
+    storageIdOf: () => undefined,
     hasRoom: (id) => !full.includes(id),
   };
   const core = new HostCore(facts, { placement: { ...profiles[0], repairAfterMs: 1_000, usesCopies: true } });

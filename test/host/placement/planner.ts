@@ -31,6 +31,7 @@ export class Planner {
   silentSinceMs = (id) => this.silent.get(id);
   downSinceMs = this.silentSinceMs;
   vitalsOf = () => undefined;
+  storageIdOf = () => undefined;
   hasRoom = (id) => !this.full.has(id);
 
   get ids() {

@@ -23,7 +23,14 @@ const EMPTY: Bundle = { from: parseNodeId('a'), clusterId: 0, frames: [], beat: 
 const LARGEST: Bundle = { ...EMPTY, from: parseNodeId('x'.repeat(128)), clusterId: MOST };
 const EPOCH = { incarnation: MOST, number: MOST };
 const BEAT = { incarnation: MOST, number: MOST, epoch: EPOCH, applied: MOST, refusals: [] };
-const ANSWER = { beatIncarnation: MOST, beatNumber: MOST, epoch: EPOCH, acknowledged: MOST, notices: [] };
+const ANSWER = {
+  beatIncarnation: MOST,
+  beatNumber: MOST,
+  epoch: EPOCH,
+  acknowledged: MOST,
+  notices: [],
+  storageId: MOST,
+};
 const MALFORMED = expect.objectContaining({ code: 'MALFORMED_MESSAGE' });
 
 const count = fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 1, max: MOST }));
@@ -38,7 +45,16 @@ const bundles: fc.Arbitrary<Bundle> = fc.record({
   clusterId: number,
   frames: some(fc.record({ group: count, payload: fc.uint8Array({ maxLength: 300 }) })),
   beat: optional(fc.record({ incarnation: count, number: count, epoch: optional(epoch), applied: number, refusals })),
-  answer: optional(fc.record({ beatIncarnation: count, beatNumber: count, epoch, acknowledged: number, notices })),
+  answer: optional(
+    fc.record({
+      beatIncarnation: count,
+      beatNumber: count,
+      epoch,
+      acknowledged: number,
+      notices,
+      storageId: optional(count),
+    }),
+  ),
 });
 
 function withRefusals(length: number): Bundle {

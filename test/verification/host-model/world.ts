@@ -164,6 +164,7 @@ export class World {
       hostsVersion: HOSTS.length - hosts.length,
       log: { storageId: FOUNDING_STORAGE, mark: host.mark },
       silentSinceMs,
+      storageIdOf: () => FOUNDING_STORAGE,
       downSinceMs: (id) => (isDown(facts, id) ? sinceMs : undefined),
       vitalsOf: (id) => vitalsOf(this, this.host(id)),
       savedIndex: host.savedIndex,

@@ -5,6 +5,7 @@ import type { GroupNumber, NodeId } from '../../../base/names.ts';
 import type { Timings } from '../../../base/timings.ts';
 import type { BeatSupport, ReceivedCover } from '../../../election/core/cover-port.ts';
 import { grantDurationMs, heartbeatIntervalFor, leaseFromGrantMs } from '../../../election/core/grants.ts';
+import type { StorageId } from '../../../election/core/seats.ts';
 import { MAX_MEMBERS } from '../../../replica/core/membership/roster.ts';
 import { CoverEpoch, type EpochOptions } from './epoch.ts';
 import { BeatRecord, type CoverHolders, EpochRecord } from './epoch-record.ts';
@@ -52,6 +53,8 @@ interface BeatPeer {
   heardAtMs: number | undefined;
   /** The lease that its last answer supports. */
   leaseMs: number;
+  /** The directory that its last answer named. */
+  storageId?: StorageId | undefined;
 }
 
 /** Beats of further senders are ignored. */
@@ -124,6 +127,10 @@ export class Beats implements BeatState, CoverHolders {
 
   isReachable(id: NodeId): boolean {
     return this.#peers.get(id)?.heardAtMs !== undefined;
+  }
+
+  storageIdOf(id: NodeId): StorageId | undefined {
+    return this.isReachable(id) ? this.#peers.get(id)?.storageId : undefined;
   }
 
   /**
@@ -273,6 +280,7 @@ export class Beats implements BeatState, CoverHolders {
     if (peer === undefined || !this.isForThisProcess(answer)) return;
     if (peer.heardAtMs === undefined) this.#effects.push({ kind: 'reachability' });
     peer.heardAtMs = at.nowMs;
+    peer.storageId = answer.storageId;
     peer.leaseMs = this.leaseFrom(answer);
     // The next beat may have been scheduled for a longer lease.
     this.#beatAtMs = Math.min(this.#beatAtMs, at.nowMs + heartbeatIntervalFor(this.#timings, peer.leaseMs));

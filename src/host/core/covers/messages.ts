@@ -1,6 +1,7 @@
 import type { HostVitals } from '../../../base/host-vitals.ts';
 import type { Incarnation, Term } from '../../../base/messages.ts';
 import type { GroupNumber } from '../../../base/names.ts';
+import type { StorageId } from '../../../election/core/seats.ts';
 
 /** Names an unbroken promise of one process to another. No name is used twice (docs/internals/groups.md, rule G6). */
 export interface EpochName {
@@ -52,6 +53,8 @@ export interface BeatAnswer {
   readonly notices: readonly CoverNotice[];
   /** How long the covers last after a beat, as in a heartbeat response (rule 8, lease). */
   readonly grantMs?: number | undefined;
+  /** The directory of the answering host (rule G3, new groups). It has no effect on covers. */
+  readonly storageId?: StorageId | undefined;
 }
 
 /** The limit for the notices in an answer, and for the refusals in a beat. Either takes less than 32 KiB then. */
