@@ -42,13 +42,15 @@ export class Readiness {
       if (!this.#isHopeless(listing)) return false;
       broken += 1;
     }
-    // With `copies: 1`, a release that can start nothing makes every group look broken, and would roll through all hosts.
-    return broken < SUSPICIOUS_STARTS || this.#runsAnyGroup();
+    return !this.isReleaseAtFault(broken);
   }
 
-  #runsAnyGroup(): boolean {
+  /** With `copies: 1`, every group that a release cannot start looks broken, so that release would roll through all hosts. */
+  protected isReleaseAtFault(broken: number): boolean {
+    if (broken < SUSPICIOUS_STARTS) return false;
     const facts = this.#facts;
-    return facts.catalogue.listings.values().some(({ number }) => facts.viewOf(number)?.isStarting === false);
+    const listings = [...facts.catalogue.listings.values()];
+    return broken > listings.filter(({ number }) => facts.viewOf(number)?.isStarting === false).length;
   }
 
   /** Returns the group if this host should vote in it, and does not. */

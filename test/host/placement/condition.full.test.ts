@@ -260,7 +260,7 @@ describe('readiness', () => {
 
   test.each([
     ['its only group is broken', 1, ['g0']],
-    ['two groups are broken and one runs', 3, ['g0', 'g1']],
+    ['two groups are broken and two run', 4, ['g0', 'g1']],
   ])('a host becomes ready if %s', async (_, count, names) => {
     const hosts = await settled('a', count, { copies: 1 });
     const start = (options, name) => (names.includes(name) ? broken() : ReplicatedMap.start(options));
@@ -268,6 +268,32 @@ describe('readiness', () => {
     await hosts.start('a', { start });
     await hosts.clock.advance(16_000);
     expect(isReady(hosts, 'a')).toBe(true);
+  });
+
+  /** Rolls out a release that starts only `settings`, for as long as each host becomes ready. Returns those hosts. */
+  async function rollOutBadRelease() {
+    const hosts = await settled('a b c', 6, { copies: 1 });
+    await hosts.settle(hosts.place('settings', { copies: 3 }));
+    await hosts.clock.advance(2_000);
+    const start = (options, name) => (name === 'settings' ? ReplicatedMap.start(options) : broken());
+    const ready = [];
+    for (const id of hosts.voters) {
+      hosts.kill(id);
+      await hosts.start(id, { start });
+      await hosts.clock.advance(6_000);
+      if (!isReady(hosts, id)) break;
+      ready.push(id);
+    }
+    return ready;
+  }
+
+  test('a host with more broken groups than running ones halts a rollout', async () => {
+    expect(await rollOutBadRelease()).toEqual([]);
+  });
+
+  test('mutant: without that rule, a release that breaks all tenants reaches every host', async () => {
+    vi.spyOn(Readiness.prototype, 'isReleaseAtFault').mockReturnValue(false);
+    expect(await rollOutBadRelease()).toEqual(['a', 'b', 'c']);
   });
 
   test('the source of a stalled move is not ready without its copy', async () => {
