@@ -131,7 +131,7 @@ export interface BackupOptions extends Waiting {
 /** The options of `ReplicaHost.restoreAll`. */
 export interface RestoreAllOptions extends Omit<BackupOptions, 'stale'>, RemoveOptions {
   /**
-   * Places all groups with so many copies, except those that keep their `voters`. Default: as in the backup, but a group that
+   * Places all groups with so many copies, except those that have `voters`. Default: as in the backup, but a group that
    * is replaced keeps its `copies` or `voters`.
    */
   readonly copies?: number | undefined;

@@ -195,7 +195,8 @@ export class ReplicaHost<Group, Request = unknown, Response = unknown> implement
 
   /**
    * Verifies a whole {@link backup}, and then restores its groups. Without `replace` it leaves existing groups alone, so after
-   * an interruption it can be repeated. The hosts may differ from those of the backup.
+   * an interruption it can be repeated. The hosts may differ from those of the backup, but a group with `voters` needs all of
+   * those, or is reported in `failed`.
    *
    * **Admit requests, on any host, only after this call has resolved.** An earlier request can create its group empty. Such a
    * group is kept, and is reported in `failed` with `GROUP_EXISTS`. `replace` replaces it only if it was created before the

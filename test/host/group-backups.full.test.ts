@@ -39,10 +39,10 @@ describe('backup', () => {
     expect(await verifySnapshot(join(directory, groups[0].file))).toMatchObject({ bytes: groups[0].bytes });
     expect((await stat(join(directory, groups[0].file))).mode & 0o077).toBe(0);
 
-    const others = await Hosts.start({}, ['a', 'x', 'y']);
+    const others = await Hosts.start({}, ['a', 'b', 'x']);
     const result = await settle(others, others.host('x').restoreAll(directory));
-    expect(result).toEqual({ restored: names, existing: [], failed: [], unpinned: ['manifest.json'], missing: [] });
-    await others.until(() => names.map((name) => others.membersOf(name)).join(' ') === 'a,x,y a,x,y a');
+    expect(result).toEqual({ restored: names, existing: [], failed: [], missing: [] });
+    await others.until(() => names.map((name) => others.membersOf(name)).join(' ') === 'a,b,x a,b a');
     others.kill('x');
     for (const name of names) expect(await others.get('a', name, 'name')).toBe(name);
   });

@@ -73,10 +73,11 @@ export interface HostRestore extends Pick<HostBackup, 'missing' | 'isStale' | 'i
   readonly restored: readonly string[];
   /** The groups that were left alone, since they exist and `replace` was not given. Each is the saved group, or comes from a restore or a recovery. */
   readonly existing: readonly string[];
-  /** The groups whose replica cannot start on the backup, that no majority of their hosts could take, or that a request has created empty. */
+  /**
+   * The groups whose replica cannot start on the backup, whose `voters` name a host that this cluster lacks, that no majority of
+   * their hosts could take, or that a request has created empty.
+   */
   readonly failed: readonly GroupFailure[];
-  /** The groups whose `voters` named a host that this cluster lacks. They are placed like new groups. */
-  readonly unpinned: readonly string[];
 }
 
 export const MANIFEST = 'manifest.json';

@@ -8,7 +8,7 @@ import { warn } from '../../runtime/warnings.ts';
 import { MAX_SLOTS } from '../capacity/pace.ts';
 import { barrierNameOf } from '../core/awaited-groups.ts';
 import type { Listing } from '../core/catalogue-records.ts';
-import { capacityRefusal, keptPlacement } from '../core/restore-refusals.ts';
+import { capacityRefusal, keptPlacement, missingVoterRefusal } from '../core/restore-refusals.ts';
 import { assertOpen, confirmReachability, type HostParts, lastingRefusal, settlingMs } from '../host-parts.ts';
 import type { GroupCalls } from '../operations/group-calls.ts';
 import type { RestoreAllOptions } from '../options.ts';
@@ -155,7 +155,7 @@ export class ClusterRestore<Group> {
   async #checkCapacity(groups: readonly SavedGroup[]): Promise<void> {
     const { calls, facts } = this.#host;
     const { signal } = this.#options;
-    const wanted = groups.filter((group) => !this.#isSkipped(group)).map((group) => this.#placed(group));
+    const wanted = groups.filter((group) => !this.#isSkipped(group)).map((group) => this.placed(group));
     if (wanted.every(({ copies }) => copies === undefined)) return;
     await calls.untilRegistered(signal);
     // A call is often repeated because its host has died. A group that is placed on that host could not be committed.
@@ -166,19 +166,20 @@ export class ClusterRestore<Group> {
 
   async #restoreGroups(groups: readonly SavedGroup[], restoreOne: RestoreOne): Promise<Omit<HostRestore, 'missing'>> {
     const { signal, onProgress } = this.#options;
-    const [restored, existing, unpinned, failed]: [string[], string[], string[], GroupFailure[]] = [[], [], [], []];
+    const [restored, existing, failed]: [string[], string[], GroupFailure[]] = [[], [], []];
     const foreign = new ForeignCopies(this.#host);
     const failures: unknown[] = [];
     let handled = 0;
     const restore = async (saved: SavedGroup): Promise<void> => {
       const { name, file } = saved;
-      const group = { ...this.#placed(saved), file: this.#directory.pathOf(file) };
+      const group = { ...this.placed(saved), file: this.#directory.pathOf(file) };
       // The groups that are waiting for room must not begin once the call is bound to reject.
       const begin = (): Promise<unknown> => (failures.length > 0 ? Promise.reject(failures[0]) : restoreOne(group));
-      const failure = await (group.copies === undefined ? begin() : foreign.admit(name, signal, begin));
+      const failure =
+        missingVoterRefusal(this.#host.facts, group) ??
+        (await (group.copies === undefined ? begin() : foreign.admit(name, signal, begin)));
       if (failure === undefined) restored.push(name);
       else failed.push(failureOf(name, failure));
-      if (group.voters !== saved.voters) unpinned.push(name);
     };
     const handle = async (saved: SavedGroup): Promise<void> => {
       const { name } = saved;
@@ -195,7 +196,7 @@ export class ClusterRestore<Group> {
       this.#checkRunning();
       onProgress?.({ name, groups: ++handled, totalGroups: groups.length });
     };
-    const hasCopies = (group: SavedGroup): boolean => this.#placed(group).copies !== undefined;
+    const hasCopies = (group: SavedGroup): boolean => this.placed(group).copies !== undefined;
     // Only groups with `copies` can be added to a cluster that has `maxGroups`, and their hosts depend on the load of the others.
     for (const phase of [groups.filter((group) => !hasCopies(group)), groups.filter(hasCopies)]) {
       await forEachAtOnce(phase, MAX_SLOTS, (group) =>
@@ -205,8 +206,8 @@ export class ClusterRestore<Group> {
         }),
       );
     }
-    for (const names of [restored, existing, unpinned]) names.sort();
-    return { restored, existing, failed: failed.sort(byName), unpinned };
+    for (const names of [restored, existing]) names.sort();
+    return { restored, existing, failed: failed.sort(byName) };
   }
 
   /**
@@ -225,14 +226,9 @@ export class ClusterRestore<Group> {
     return this.#options.replace !== true && this.#host.catalogue.machine.listings.has(name);
   }
 
-  /** The group with the policy that it gets in this cluster. */
-  #placed(group: SavedGroup): SavedGroup {
-    const { catalogue, settings } = this.#host;
-    const { voters } = group;
-    if (voters === undefined) return { ...group, copies: this.#options.copies ?? group.copies };
-    if (voters.length > 0 && catalogue.placementOf({ voters }).size === voters.length)
-      return { ...group, copies: undefined };
-    return { ...group, voters: undefined, copies: this.#options.copies ?? settings.copies };
+  /** The group with the policy that it gets in this cluster. Its `voters` may be all that keeps its data from other hosts. */
+  protected placed(group: SavedGroup): SavedGroup {
+    return { ...group, copies: group.voters === undefined ? (this.#options.copies ?? group.copies) : undefined };
   }
 
   #checkRunning(): void {

@@ -4,7 +4,7 @@ import { quorumSize } from '../../base/quorum.ts';
 import type { Listing } from './catalogue-records.ts';
 import type { HostFacts } from './host-io.ts';
 import { knownVoters, placementRefusal } from './refusals.ts';
-import { availableHosts, hasReachableQuorum, silentAmong } from './target.ts';
+import { availableHosts, hasReachableQuorum, silentAmong, targetOf } from './target.ts';
 
 // The checks before groups are restored, replaced or removed.
 
@@ -50,6 +50,22 @@ export function pinRefusal(facts: HostFacts, name: string, voters: readonly Node
   const why = `its voters are ${current.toSorted().join(', ')}, and not yet ${pinned.join(', ')}, so it could go on serving if hosts are cut off`;
   const advice = 'Start the hosts that are down, and wait for their copies. Or stop its clients, and give force: true';
   return refuse(why, advice);
+}
+
+/** Rule G29: only the operator knows which other hosts may hold a pinned group. */
+export function missingVoterRefusal(
+  facts: HostFacts,
+  { name, voters = [], file }: Pick<Listing, 'name' | 'voters'> & { readonly file: string },
+): GraftError | undefined {
+  const target = targetOf(facts, { voters });
+  const missing = voters.filter((id) => !target.has(id)).join(', ');
+  if (missing === '') return undefined;
+  const text = `group ${describe(name)} was not restored: it is pinned to ${voters.join(', ')}, and this cluster lacks ${missing}`;
+  const call = `restore(${JSON.stringify(name)}, ${JSON.stringify(file)}, { voters })`;
+  return new GraftError(
+    'UNKNOWN_MEMBER',
+    `${text}. Add ${missing} and repeat the call, or choose its hosts with ${call}`,
+  );
 }
 
 function silenceRefusal(

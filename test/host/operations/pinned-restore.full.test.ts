@@ -1,14 +1,18 @@
-// A replacing restore leaves a group with `voters` on its hosts (docs/internals/groups.md, rule G27).
-import { afterEach, expect, test, vi } from 'vitest';
+// A restore leaves a group with `voters` on its hosts (docs/internals/groups.md, rules G27 and G29).
+import { dirname, join } from 'node:path';
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { ClusterRestore } from '../../../src/host/backup/cluster-restore.ts';
 import { GroupRestores } from '../../../src/host/backup/group-restores.ts';
 import { Catalogue } from '../../../src/host/catalogue/catalogue.ts';
 import { Hosts } from '../hosts.ts';
-import { backUp, errorWith, restoreAll } from '../placement/backups.ts';
+import { backUp, errorWith, restoreAll, withFiles } from '../placement/backups.ts';
 import {
+  addHost,
   backupOf,
   expectPlan,
   FAILOVER_MS,
   FIVE_HOSTS,
+  holdersOf,
   outcomeOf,
   StartGate,
   untilPlaced,
@@ -65,7 +69,7 @@ test.each([
   if (call === 'restore') await restore({ force });
   else {
     const result = await restoreAll(hosts, 'a', directory, { replace: true, force });
-    expect(result).toMatchObject({ restored: ['tenant'], failed: [], unpinned: [] });
+    expect(result).toMatchObject({ restored: ['tenant'], failed: [] });
   }
   await hosts.clock.advance(10_000);
   await untilPlaced(hosts, 'tenant', ['c', 'd']);
@@ -162,7 +166,7 @@ test('restoreAll() keeps the voters that a group was given after the backup', as
     await hosts.settle(hosts.host('a').move(name, { voters: PIN }));
     await untilPlaced(hosts, name, PIN);
   }
-  expect(await restoreAll(hosts, 'a', directory, { replace: true })).toMatchObject({ restored, unpinned: [] });
+  expect(await restoreAll(hosts, 'a', directory, { replace: true })).toMatchObject({ restored, failed: [] });
   for (const name of restored) await untilPlaced(hosts, name, PIN);
 });
 
@@ -223,4 +227,47 @@ test('with the same two links down, a restore on the same voters fails and loses
   });
   expect(await outcomeOf(restore())).toBe('UNSAFE_CHANGE');
   await expectPlan(hosts, 'tenant', 'live', ['c']);
+});
+
+describe('restoreAll() in a cluster that lacks a voter of a pinned group', () => {
+  async function restoreWithoutE(defaults, options) {
+    const { hosts: old } = await pinned();
+    await write(old, 'a', 'other', 'saved');
+    const { directory, groups } = await backUp(old, 'c');
+    for (const id of old.ids) old.kill(id);
+    const hosts = await Hosts.start({ timeoutMs: 5_000, ...defaults }, ['a', 'b', 'c', 'd']);
+    const result = await restoreAll(hosts, 'a', directory, options);
+    return { hosts, result, file: join(directory, groups.find(({ name }) => name === 'tenant').file) };
+  }
+
+  test.each([
+    [{}, {}],
+    [{ copies: 3 }, {}],
+    [{}, { copies: 3 }],
+  ])('leaves it to restore(), with the defaults %j and the options %j', async (defaults, options) => {
+    const { hosts, result, file } = await restoreWithoutE(defaults, options);
+    const message = `group "tenant" was not restored: it is pinned to c, d, e, and this cluster lacks e. Add e and repeat the call, or choose its hosts with restore("tenant", ${JSON.stringify(file)}, { voters })`;
+    expect(result).toMatchObject({
+      restored: ['other'],
+      failed: [{ name: 'tenant', code: 'UNKNOWN_MEMBER', message }],
+    });
+    expect(holdersOf(hosts, 'tenant')).toEqual([]);
+    expect(await hosts.settle(outcomeOf(hosts.host('c').open('tenant')))).toBe('BUSY');
+    await withFiles(hosts, hosts.host('c').restore('tenant', file, { voters: ['c', 'd'] }));
+    await untilPlaced(hosts, 'tenant', ['c', 'd']);
+    await expectPlan(hosts, 'tenant', 'live', ['c', 'd']);
+  });
+
+  test('restores it on its voters if the call is repeated after that host has joined', async () => {
+    const { hosts, file } = await restoreWithoutE();
+    await addHost(hosts, 'e');
+    expect(await restoreAll(hosts, 'a', dirname(file))).toMatchObject({ restored: ['tenant'], failed: [] });
+    await untilPlaced(hosts, 'tenant', PIN);
+  });
+
+  test('mutant: placed like a new group, it is copied to the hosts from which it was kept', async () => {
+    vi.spyOn(ClusterRestore.prototype, 'placed').mockImplementation((group) => ({ ...group, voters: undefined }));
+    const { hosts } = await restoreWithoutE();
+    expect(holdersOf(hosts, 'tenant')).toEqual(['a', 'b', 'c', 'd']);
+  });
 });

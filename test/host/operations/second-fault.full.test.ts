@@ -67,8 +67,8 @@ test('a backup of an under-replicated group does not pass its last host off as i
   await hosts.settle(a.members.remove('c'));
   await settle(hosts, a.backup(directory));
   await hosts.settle(a.remove('tenant'));
-  expect(await settle(hosts, a.restoreAll(directory))).toMatchObject({ unpinned: ['tenant'] });
-  await untilPlaced(hosts, 'tenant', ['a', 'b']);
+  const failed = [{ name: 'tenant', message: expect.stringContaining('it is pinned to a, c,') }];
+  expect(await settle(hosts, a.restoreAll(directory))).toMatchObject({ restored: [], failed });
 });
 
 test('a stale snapshot that waits for a restore is one of the restored group', async () => {

@@ -1,5 +1,6 @@
 // One host backs up the whole cluster (docs/internals/groups.md, rule G29). The hosts are simulated, and the files are real.
 import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { HostRequests } from '../../../src/host/links/host-requests.ts';
 import { ReplyStream } from '../../../src/transport/control/reply-stream.ts';
@@ -33,10 +34,10 @@ function intercept(text, action) {
   return once;
 }
 
-async function expectWhole({ directory, missing }) {
+async function expectWhole({ directory, groups, missing }) {
   expect(missing).toEqual([]);
   const other = await ZonedHosts.start('x');
-  await restoreAll(other, 'x', directory, { copies: 1 });
+  await withFiles(other, other.any.restore('g0', join(directory, groups[0].file), { copies: 1 }));
   expect(await other.get('x', 'g0', 'large')).toBe(LARGE);
 }
 
