@@ -236,7 +236,7 @@ describe('Hosts of 0.3', () => {
     await using hosts = new Running();
     expect(await graftHere(['init', ...cluster.voters.map((id) => files.path(id))])).toMatchObject({ code: 0 });
     for (const id of cluster.voters) hosts.add(await startHost(server, files, id));
-    expect(await hosts.all[0].restoreAll(files.path('.'))).toMatchObject({ failed: [], missing: [], unpinned: [] });
+    expect(await hosts.all[0].restoreAll(files.path('.'))).toMatchObject({ failed: [], missing: [] });
     await expectGroups(hosts.all, sample.groups, afterRestore);
   });
 });
