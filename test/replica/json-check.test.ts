@@ -84,7 +84,6 @@ test.each([{ id: 1n }, cycle])(
 
 test.each([
   [Promise.resolve(1), 'command is an object of the class Promise: JSON would store {}. Await it first'],
-  [new Error('why'), 'command is an object of the class Error'],
   [{ toJSON: () => new Set([1]) }, 'command is an object of the class Set'],
   [() => 1, 'JSON cannot store it'],
   [{ id: 1n }, 'cannot be stored as JSON: Do not know how to serialize a BigInt'],
@@ -102,10 +101,6 @@ test.each([
   [{ none: { toJSON: () => null } }, { none: null }],
   [Object.create(Object.create(null)), {}],
   [Float32Array.of(0.5), { 0: 0.5 }],
-  [{ error: new Error('why') }, { error: {} }],
-  [{ error: new DOMException('why') }, { error: {} }],
-  [{ error: Object.assign(new Error('why'), { headers: new Map() }) }, { error: { headers: {} } }],
-  [Object.assign(new Error('why'), { code: 'E' }), { code: 'E' }],
   [{ kept: 1, dropped: undefined }, { kept: 1 }],
   [{ url: new URL('nats://a') }, { url: 'nats://a' }],
   [Object.assign(new Map([['a', 1]]), { toJSON: () => ['a'] }), ['a']],
@@ -115,6 +110,46 @@ test.each([
   ],
 ])('command %# is changed as everybody expects of JSON, without a warning', (command, stored) => {
   expect(carry(command)).toEqual({ decoded: [stored], warnings: [] });
+});
+
+const WHY = { name: 'Error', message: 'why' };
+const errorWith = (fields: object) => Object.assign(new Error('why'), fields);
+class TaggedError extends Error {
+  get [Symbol.toStringTag]() {
+    return 'Tagged';
+  }
+}
+const ownCause = errorWith({});
+ownCause.cause = ownCause;
+const unreadable = {
+  enumerable: true,
+  get() {
+    throw new Error('unreadable');
+  },
+};
+
+test.each([
+  ['a plain error', new Error('why'), WHY],
+  ['an error with fields', errorWith({ code: 'E', headers: new Map() }), { ...WHY, code: 'E', headers: {} }],
+  ['an error of another realm', runInNewContext("new TypeError('why')"), { ...WHY, name: 'TypeError' }],
+  ['a DOMException', new DOMException('why', 'AbortError'), { ...WHY, name: 'AbortError' }],
+  ['an error with a tag', new TaggedError('why'), WHY],
+  ['an error that only inherits from Error', Object.create(Error.prototype), { ...WHY, message: '' }],
+  ['an error with a hidden cause', new Error('why', { cause: new Error('secret') }), WHY],
+  ['an error with errors in its fields', errorWith({ all: [new Error('why')] }), { ...WHY, all: [WHY] }],
+  ['an error that is its own cause', ownCause, { ...WHY, cause: WHY }],
+  ['an error with a cycle and a bigint', errorWith({ cycle, id: 1n, code: 'E' }), { ...WHY, code: 'E' }],
+  ['an error whose getter throws', Object.defineProperty(new Error('why'), 'body', unreadable), WHY],
+  ['an error with toJSON()', errorWith({ toJSON: () => ({ code: 'E', retry() {}, cycle }) }), { code: 'E' }],
+  ['an error whose toJSON() returns text', errorWith({ toJSON: () => 'text' }), 'text'],
+  ['an error that toJSON() returns', { toJSON: () => new Error('why') }, WHY],
+])('%s is stored wherever it is', (_, error, stored) => {
+  const decoded = [stored, { error: stored, again: [stored] }];
+  expect(carry(error, { error, again: [error] })).toEqual({ decoded, warnings: [] });
+});
+
+test('a value with an error is still refused for a bigint or a cycle beside it', () => {
+  for (const part of [1n, cycle]) expect(() => carry([new Error('why'), part])).toThrow('cannot be stored as JSON');
 });
 
 test('no JSON value is refused or warned about', async () => {
