@@ -33,7 +33,7 @@ test('calls have the same results and commits in a batch as alone', async () => 
     (kv) => kv.set('/a//b', '\uFEFF\0ä\u2028\n', { ttlMs: 5 }),
     (kv) => kv.set('full', 'x'.repeat(5_000)),
     (kv) => kv.delete('gone'),
-    (kv) => kv.delete('gone'),
+    (kv) => kv.delete('missing'),
     ...[0, 0].map(
       (version) => (kv) => kv.transaction({ conditions: [{ key: 't', version }], writes: [{ key: 't', value: '' }] }),
     ),

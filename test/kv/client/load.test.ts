@@ -86,7 +86,7 @@ test.each([
   if (title.startsWith('mutant')) vi.spyOn(KvQueue.prototype, 'markStalled').mockReturnValue();
   const kv = await warmClient();
   nodes[0].delayMs = 10_000;
-  const stuck = Promise.all(Array.from({ length: 64 }, () => kv.set('k', 'v')));
+  const stuck = Promise.all(Array.from({ length: 64 }, (_, at) => kv.set(`k${at}`, 'v')));
   await pass(1);
   expect(await outcomeAfter(2_100, Promise.all([kv.get('k'), kv.set('k', 'v')]))).toBe(outcome);
   expect(await outcomeAfter(8_000, stuck)).toBe('done');
@@ -160,7 +160,7 @@ describe('a renewal', () => {
   test('does not wait behind other writes', async () => {
     const kv = await warmClient();
     nodes[0].delayMs = 500;
-    for (let at = 0; at < 64; at++) track(kv.set('k', 'v'));
+    for (let at = 0; at < 64; at++) track(kv.set(`k${at}`, 'v'));
     expect(await outcomeAfter(550, kv.renew('k', LOCK))).toBe('done');
   });
 });
