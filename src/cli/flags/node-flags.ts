@@ -3,7 +3,7 @@ import type { GrpcRpcDriver } from '../../transport/grpc/index.ts';
 import { HttpRpcDriver } from '../../transport/http/index.ts';
 import { NatsRpcDriver } from '../../transport/nats/index.ts';
 import { HTTP } from '../../transport/peers/addresses.ts';
-import { Credentials } from '../../transport/peers/credentials.ts';
+import { BEFORE_NEW_CA, Credentials } from '../../transport/peers/credentials.ts';
 import type { CommandCall } from '../command.ts';
 import { UsageError } from '../exit.ts';
 import { readHttpFlags } from './cluster-flags.ts';
@@ -66,10 +66,14 @@ export function readTimingFlags(flags: FlagValues): Partial<Timings> {
   };
 }
 
-/** Creates the driver of a node or a replica. A NATS server shows `command` in the connection name. */
+/**
+ * Creates the driver of a node or a replica. A NATS server shows `command` in the connection name.
+ * @param beforeNewCa gets each content of `--tlsca` that a driver of HTTP or gRPC is about to use, and throws to reject it.
+ */
 export async function createDriver(
   { flags, env }: CommandCall,
   command: string,
+  beforeNewCa?: (ca: string) => void,
 ): Promise<GrpcRpcDriver | HttpRpcDriver | NatsRpcDriver> {
   const address = flags.text('address');
   const http = await readHttpFlags(flags, 'address');
@@ -84,7 +88,15 @@ export async function createDriver(
     const { prefix, tls, ...common } = http;
     const protocol = chooseProtocol(flags, http.peers);
     const listen = listenText === undefined ? {} : parseListenFlag(listenText, protocol, tls);
-    const options = { ...common, tls: tls && { ...tls, members }, address, listen, allowStepDown, allowAdmin };
+    const options = {
+      ...common,
+      tls: tls && { ...tls, members },
+      address,
+      listen,
+      allowStepDown,
+      allowAdmin,
+      [BEFORE_NEW_CA]: beforeNewCa,
+    };
     // The driver reads these files only after the log has been created, and warns about them then.
     await new Credentials(options).read(() => undefined);
     if (protocol === HTTP) return new HttpRpcDriver({ ...options, prefix });

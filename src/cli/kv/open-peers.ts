@@ -1,7 +1,7 @@
-import { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { MAX_TIMER_MS } from '../../base/instants.ts';
 import type { RpcDriver } from '../../election/rpc-driver.ts';
+import { certificatesIn } from '../../kv/server/client-trust.ts';
 import { Attempt } from '../../runtime/timeouts.ts';
 import { readCredentialFile } from '../../transport/credential-files.ts';
 import type { NatsServerInfoLike } from '../../transport/nats/connection-like.ts';
@@ -13,7 +13,7 @@ import { UsageError } from '../exit.ts';
 import type { FlagValues } from '../flags/flags.ts';
 import { natsSource } from '../flags/nats-flags.ts';
 
-const SHARED_CA =
+export const SHARED_CA =
   '--client-ca and --tlsca have the same CA, so every client can use the peer port without a token, and with --allow-admin take backups ' +
   'and change the members. Use another CA for clients, or give all nodes --secret-file too';
 
@@ -35,7 +35,7 @@ export async function openPeersWarning(
   if (!(rpc instanceof NatsRpcDriver)) {
     if (flags.text('secret-file') !== undefined) return undefined;
     if (flags.typed('tlsca') !== undefined)
-      return (await admitsClientsAsPeers(flags, clientCa)) ? SHARED_CA : undefined;
+      return isSignedBy(await readCertificates(flags.typed('tlsca')), clientCa) ? SHARED_CA : undefined;
     return warning('any program on this machine', 'Give all nodes --secret-file, or --tlscert, --tlskey and --tlsca');
   }
   if (await needsLogin(call, rpc.serverInfo)) return undefined;
@@ -46,8 +46,8 @@ export async function openPeersWarning(
  * Call it before the replica starts, since that serves backups at once. Like the start, it may wait for a NATS server.
  * @param clientCa the content of `--client-ca`.
  * @param warn told why no server accepts.
- * @throws UsageError if a client's certificate would give it more access as a peer than it has as a client, or if clients need
- *   credentials while anybody could take a backup through a remote NATS server.
+ * @throws UsageError as {@link refuseNatsCa}, or if clients need credentials while anybody could take a backup through a remote
+ *   NATS server.
  */
 export async function refuseOpenPeers(
   call: CommandCall,
@@ -57,33 +57,44 @@ export async function refuseOpenPeers(
 ): Promise<void> {
   const { flags, env } = call;
   const guard = guardOf(flags);
-  if (guard === undefined) return;
-  // Without these, a client may read and write every key anyway, and a peer may do no more.
-  const limitsClients = guard === 'token-file' || flags.switch('allow-admin') || flags.switch('allow-step-down');
-  if (!(rpc instanceof NatsRpcDriver)) {
-    if (limitsClients && (await admitsClientsAsPeers(flags, clientCa))) throw new UsageError(SHARED_CA);
-    return;
-  }
+  if (guard === undefined || !(rpc instanceof NatsRpcDriver)) return;
   const source = await natsSource(flags, env, `graft kv ${flags.required('id')}`);
-  const options = await source();
-  const isRemote = !parseServers(options).addresses.every(({ host }) => isLoopback(host));
-  const servesRemoteBackups = isRemote && flags.switch('allow-admin');
-  // A server does not say which CAs it trusts, but it trusts the one of this node's certificate.
-  const sharesCa = limitsClients && (await isSignedBy(Object(options.tls).certFile, clientCa));
-  if (!servesRemoteBackups && !sharesCa) return;
-  const server = await readServerInfo(new NatsLink(source), call.signal, warn);
-  const { auth_required: hasUsers, tls_verify: needsCertificate } = Object(server);
-  if (sharesCa && needsCertificate && !hasUsers) {
-    throw new UsageError(
-      '--client-ca has signed --tlscert, and the NATS server needs no login besides such a certificate, so every client could act ' +
-        `as a peer. Use another CA for clients. Or: ${loginAdvice(flags)}`,
-    );
-  }
-  if (!servesRemoteBackups || (await needsLogin(call, server))) return;
+  const server = () => readServerInfo(new NatsLink(source), call.signal, warn);
+  await refuseNatsCa(call, clientCa, server);
+  const isRemote = !parseServers(await source()).addresses.every(({ host }) => isLoopback(host));
+  if (!isRemote || !flags.switch('allow-admin') || (await needsLogin(call, await server()))) return;
   throw new UsageError(
     `--${guard} protects only --serve: the NATS server needs no login, so with --allow-admin anybody who reaches it ` +
       `could take a backup of every key. ${loginAdvice(flags)}`,
   );
+}
+
+/**
+ * @param server gives undefined while no server is connected.
+ * @throws UsageError if a client's certificate could give it more access through the NATS server than it has as a client.
+ */
+export async function refuseNatsCa(
+  { flags, env }: CommandCall,
+  clientCa: string | undefined,
+  server: () => NatsServerInfoLike | undefined | Promise<NatsServerInfoLike | undefined>,
+): Promise<void> {
+  if (!limitsClients(flags)) return;
+  const { tls } = await (await natsSource(flags, env, 'graft kv'))();
+  // A server does not say which CAs it trusts, but it trusts the one of this node's certificate.
+  if (!isSignedBy(await readCertificates(Object(tls).certFile), clientCa)) return;
+  const info = await server();
+  const { auth_required: hasUsers, tls_verify: needsCertificate } = Object(info);
+  if (info !== undefined && (hasUsers || !needsCertificate)) return;
+  const state = info === undefined ? 'is not connected, and may need' : 'needs';
+  throw new UsageError(
+    `--client-ca has signed --tlscert, and the NATS server ${state} no login besides such a certificate, so every client could act ` +
+      `as a peer. Use another CA for clients. Or: ${loginAdvice(flags)}`,
+  );
+}
+
+/** Otherwise a client with a certificate may read and write every key anyway, and a peer may do no more. */
+export function limitsClients(flags: FlagValues): boolean {
+  return flags.text('token-file') !== undefined || flags.switch('allow-admin') || flags.switch('allow-step-down');
 }
 
 async function readServerInfo(
@@ -115,29 +126,21 @@ async function needsLogin(call: CommandCall, server: NatsServerInfoLike | undefi
   return needsCertificate === true || (announcesLogin === true && (await hasLogin(call).catch(() => true)));
 }
 
-/** A root signs itself, so this finds one that both files have, even if it was renewed in one of them. */
-async function admitsClientsAsPeers(flags: FlagValues, clientCa: string | undefined): Promise<boolean> {
-  return flags.text('secret-file') === undefined && (await isSignedBy(flags.typed('tlsca'), clientCa));
+/**
+ * Whether a certificate in `ca` has signed one in `pem`. A root signs itself, so this finds one that both have, even if it was
+ * renewed in one of them.
+ */
+export function isSignedBy(pem: string | undefined, ca: string | undefined): boolean {
+  if (pem === undefined || ca === undefined) return false;
+  const signers = certificatesIn(ca);
+  return certificatesIn(pem).some((certificate) => signers.some(({ publicKey }) => certificate.verify(publicKey)));
 }
 
-/** Whether a certificate in `ca` has signed one in `file`. */
-async function isSignedBy(file: string | undefined, ca: string | undefined): Promise<boolean> {
-  if (file === undefined || ca === undefined) return false;
-  try {
-    // A named pipe can be read only once.
-    if ((await stat(file).catch(() => undefined))?.isFile() === false) return false;
-    const { text } = await readCredentialFile('a certificate', file);
-    const [signed, signers] = [certificatesIn(text), certificatesIn(ca)];
-    return signed.some((certificate) => signers.some(({ publicKey }) => certificate.verify(publicKey)));
-  } catch {
-    // The driver explains what is wrong with the file.
-    return false;
-  }
-}
-
-function certificatesIn(pem: string): readonly X509Certificate[] {
-  const blocks = pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----[^-]+-----END [^-]+-----/g) ?? [];
-  return blocks.map((block) => new X509Certificate(block));
+async function readCertificates(file: string | undefined): Promise<string | undefined> {
+  // A named pipe can be read only once.
+  if (file === undefined || (await stat(file).catch(() => undefined))?.isFile() === false) return undefined;
+  // The driver explains what is wrong with the file.
+  return (await readCredentialFile('a certificate', file).catch(() => undefined))?.text;
 }
 
 async function hasLogin({ flags, env }: CommandCall): Promise<boolean> {

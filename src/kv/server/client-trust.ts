@@ -20,7 +20,7 @@ export class ClientTrust {
   /** Takes the CAs that new handshakes use, and returns whether one was removed. */
   update(pem = ''): boolean {
     const previous = this.#authorities;
-    this.#authorities = (pem.match(PEM_BLOCK) ?? []).flatMap(parseCertificate);
+    this.#authorities = certificatesIn(pem);
     const current = new Set(this.#authorities.map(({ fingerprint256 }) => fingerprint256));
     if (previous.every(({ fingerprint256 }) => current.has(fingerprint256))) return false;
     this.#recent.clear();
@@ -75,12 +75,14 @@ function isIssuedBy(subject: X509Certificate, issuer: X509Certificate): boolean 
 }
 
 /** A CA file may contain other blocks, such as a key. */
-function parseCertificate(block: string): X509Certificate[] {
-  try {
-    return [new X509Certificate(block)];
-  } catch {
-    return [];
-  }
+export function certificatesIn(pem: string): readonly X509Certificate[] {
+  return (pem.match(PEM_BLOCK) ?? []).flatMap((block) => {
+    try {
+      return [new X509Certificate(block)];
+    } catch {
+      return [];
+    }
+  });
 }
 
 function addressesOf({ localAddress, remoteAddress, remotePort }: Socket): string {

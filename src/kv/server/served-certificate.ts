@@ -17,6 +17,8 @@ export class ServedCertificate {
   /** Kept up to date by the server that uses this certificate. */
   readonly clients = new ClientTrust();
   ownCertificate: OwnCertificate | undefined;
+  /** Gets each new client CA just before its use, and rejects to keep the previous files. */
+  beforeNewCa: ((ca: string) => Promise<void>) | undefined;
   readonly #files: TlsParts;
   #pem: TlsParts = { cert: '', key: '', ca: undefined };
 
@@ -54,7 +56,9 @@ export class ServedCertificate {
     const pem = { cert: cert.text, key: key.text, ca: ca?.text };
     if (JSON.stringify(pem) === JSON.stringify(this.#pem)) return false;
     checkTlsStrictly({ cert, key, ...(ca && { ca }) });
-    this.ownCertificate = OwnCertificate.require(cert, 'serverAuth');
+    const ownCertificate = OwnCertificate.require(cert, 'serverAuth');
+    if (pem.ca !== undefined && pem.ca !== this.#pem.ca) await this.beforeNewCa?.(pem.ca);
+    this.ownCertificate = ownCertificate;
     this.#pem = pem;
     return true;
   }
