@@ -1,11 +1,16 @@
-/// <reference lib="esnext.error" />
-
 // The JSON of errors. Only the proposer encodes a value, so replicas of all releases apply the same data.
+import { isError } from '../../base/errors.ts';
 import { isRecord } from '../../base/json.ts';
 
-/** Also for a `DOMException` and an error of another realm, and not for a record that merely has a name and a message. */
+/**
+ * Whether a value inherits from `Error` of any realm. Unlike `Error.isError`, that includes the errors of libraries which
+ * use `util.inherits`. A record that merely has a name and a message is none.
+ */
 export function isErrorObject(value: unknown): value is Error {
-  return value instanceof Error || Error.isError(value);
+  if (!isError(value)) return false;
+  for (let parent = Object.getPrototypeOf(value); parent !== null; parent = Object.getPrototypeOf(parent))
+    if (Object.getOwnPropertyDescriptor(parent, 'name')?.value === 'Error') return true;
+  return false;
 }
 
 /**
