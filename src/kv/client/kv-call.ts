@@ -82,8 +82,3 @@ export function notServed(failures: ReadonlyMap<string, KvFailure>, text: string
   if (cause === undefined) return new GraftError('BUSY', `${text}: it was still waiting behind other calls`);
   return new GraftError(cause.code, `${text}. ${reasonsOf(failures)}`, { cause });
 }
-
-export function lateTurn(timeoutMs: number): GraftError {
-  const text = `the write was not sent: it has waited for earlier writes of its key for most of ${timeoutMs} ms`;
-  return new GraftError('BUSY', `${text}. Check the cluster, or await some of them first`);
-}

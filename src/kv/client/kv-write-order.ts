@@ -5,6 +5,7 @@
 // repeat any of them, so a follower adds two rules: see `isOvertaken` and `checkOrder`.
 import { GraftError } from '../../base/errors.ts';
 import { type StopSignal, untilAborted } from '../../runtime/timeouts.ts';
+import type { KvFailure } from '../protocol/kv-protocol.ts';
 
 /** What the order needs to know of a write. */
 export interface OrderedWrite<Result> {
@@ -24,6 +25,8 @@ export interface KeyLink {
 
 /** The place of one write among the pending writes of its keys. */
 export class WriteTurn {
+  /** Why an earlier write was given up. That also explains the timeout of one that has only waited. */
+  earlierFailures: ReadonlyMap<string, KvFailure> | undefined;
   readonly #lastLinks: Map<string, KeyLink>;
   readonly #links: KeyLink[];
   readonly #hasVersion: boolean;
@@ -118,14 +121,18 @@ export class WriteTurn {
     this.#version = version;
   }
 
-  /** Call it once, however the write has ended. */
-  end(): void {
+  /**
+   * Call it once, however the write has ended.
+   * @param failures the last one of each endpoint, if the write was given up.
+   */
+  end(failures: ReadonlyMap<string, KvFailure> | undefined): void {
     this.onResponse(undefined);
     for (const { key, previous, next } of this.#links) {
       if (previous !== undefined) previous.next = next;
       if (next !== undefined) {
         next.previous = previous;
         if (next.turn.isFollower) next.turn.#version = Math.max(next.turn.#version, this.#version);
+        next.turn.earlierFailures = failures;
         next.turn.#wake();
       } else if (previous === undefined) this.#lastLinks.delete(key);
       else this.#lastLinks.set(key, previous);

@@ -184,7 +184,7 @@ describe('a write', () => {
   test('is unknown at close() only if it was in flight, and the queue is bounded', async () => {
     const node = await gateway((await serve()).port, frozen, /^POST/);
     const kv = clientOf([node], { timeoutMs: 600_000 });
-    const codes = Array.from({ length: 10_001 }, () => codeOf(kv.set('k', 'v')));
+    const codes = Array.from({ length: 10_001 }, (_, at) => codeOf(kv.set(`k${at}`, 'v')));
     await until(() => node.requests.filter((line) => line.startsWith('POST')).length === 64);
     await kv.close();
     expect(await Promise.all(codes)).toEqual([
