@@ -4,6 +4,7 @@ import { inspect } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WriteCopies } from '../../../../src/kv/client/kv-copies.ts';
 import { KvEndpoint } from '../../../../src/kv/client/kv-endpoint.ts';
+import { WriteTurn } from '../../../../src/kv/client/kv-write-order.ts';
 import { GRAFT_MAIN } from '../../../support/built.ts';
 import { startCluster, untilWriteIds } from '../cluster.ts';
 import { expectIdsOff } from '../upgrade.ts';
@@ -95,6 +96,12 @@ const FAULTS: readonly Fault[] = [
     cause: () => vi.spyOn(KvEndpoint.prototype, 'probePath').mockResolvedValue(),
     check: 'other key',
     needs: ({ gateway }) => gateway.normalizes !== undefined,
+  },
+  {
+    name: 'mutant: if a write does not wait for the earlier ones of its key, it overtakes them',
+    cause: () => vi.spyOn(WriteTurn.prototype, 'isFirst', 'get').mockReturnValue(true),
+    check: 'out of order',
+    needs: (world) => world.hasIds && !refusesTxn(world) && hasBursts(world),
   },
 ];
 

@@ -4,7 +4,7 @@ import { checkMapHistory, type MapOperation } from '../../../verification/histor
 import { NODE_STATUS, OUTAGE_MS, type Traits } from './generated-gateway.ts';
 
 export type Check =
-  'applied twice' | 'denied write' | 'other key' | 'not linearizable' | 'failed call' | 'lasting harm';
+  'applied twice' | 'denied write' | 'other key' | 'out of order' | 'not linearizable' | 'failed call' | 'lasting harm';
 
 export interface Violation {
   readonly check: Check;
@@ -29,6 +29,8 @@ export interface Call {
 
 export interface Outcome {
   readonly call: Call;
+  /** Its place among the calls of its client. */
+  readonly serial: number;
   /** The code of its error, or `aborted`. */
   readonly error?: string;
   /** Undefined if it has written nothing. */
@@ -98,6 +100,16 @@ export function checkWrites(world: World, outcomes: readonly Outcome[], changes:
         removals > deletes.length ? 'applied twice' : 'denied write',
         `${key} was removed ${removals} times by ${possible.length} deletes`,
       );
+  }
+
+  const lastVersions = new Map<string, number>();
+  for (const outcome of outcomes.toSorted((one, other) => one.serial - other.serial)) {
+    const { kind, key, tag } = outcome.call;
+    const [version, series] = [outcome.operation?.answer?.version, `${tag.split('.')[0]} ${key}`];
+    if (version === undefined || isUnprotected(outcome)) continue;
+    if (version < lastVersions.get(series))
+      report('out of order', `${kind} ${tag} of ${key} came before an earlier call`);
+    lastVersions.set(series, version);
   }
 
   const excused = outcomes.filter(isUnprotected);

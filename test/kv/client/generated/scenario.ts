@@ -97,17 +97,18 @@ function drawCallers({ chance, pick, between }: Dice, { gateway }: World, name: 
 
 async function runWorkload(kv: KvClient, callers: readonly Caller[], clock: SteppedClock): Promise<Outcome[]> {
   const outcomes: Outcome[] = [];
+  let started = 0;
   const run = async ({ steps }: Caller) => {
     for (const { delayMs, call } of steps) {
       if (delayMs > 0) await clock.sleep(delayMs);
-      outcomes.push(await makeCall(kv, call, clock));
+      outcomes.push({ serial: started++, ...(await makeCall(kv, call, clock)) });
     }
   };
   await Promise.all(callers.map(run));
   return outcomes;
 }
 
-async function makeCall(kv: KvClient, call: Call, clock: SteppedClock): Promise<Outcome> {
+async function makeCall(kv: KvClient, call: Call, clock: SteppedClock): Promise<Omit<Outcome, 'serial'>> {
   const { kind, key, tag, size, abortsAfterMs } = call;
   const stop = new AbortController();
   if (abortsAfterMs !== undefined) clock.setTimer(abortsAfterMs, () => stop.abort());
