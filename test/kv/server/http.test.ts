@@ -301,10 +301,10 @@ describe('a token', () => {
     expect(String(await warnings())).toMatch(warning);
   });
 
-  test('stays valid while the file is unreadable', async () => {
+  test('is revoked if the file stays missing', async () => {
     const { secretFile, poll } = await readFrom(TOKEN, '--token-file');
     await rm(secretFile);
-    expect(await poll()).toEqual([[TOKEN], [TOKEN], [TOKEN]]);
+    expect(await poll()).toEqual([[TOKEN], [TOKEN], []]);
   });
 
   test.each(['', `short\n${TOKEN}`])('of the peers stays valid if their file stays %j', async (content) => {
