@@ -31,6 +31,8 @@ export interface Outcome {
   readonly call: Call;
   /** Its place among the calls of its client. */
   readonly serial: number;
+  /** How many calls its client had made when it ended. */
+  readonly endSerial: number;
   /** The code of its error, or `aborted`. */
   readonly error?: string;
   /** Undefined if it has written nothing. */
@@ -68,6 +70,21 @@ function mustSucceed(world: World, { kind, size, key, abortsAfterMs }: Call): bo
   return !refusesTxn(world) && (size === 'small' || maxBodyBytes === Infinity);
 }
 
+/** "The order of writes": a write waits for the earlier ones of its key, even for one that the gateway never passes. */
+function isBehindFailure(world: World, own: Outcome, outcomes: readonly Outcome[]): boolean {
+  const seriesOf = ({ tag, key, kind }: Call) => (kind === 'get' ? tag : `${tag.split('.')[0]} ${key}`);
+  // An update takes its place only after its read.
+  const place = own.call.kind === 'update' ? own.endSerial : own.serial;
+  return outcomes.some(
+    ({ call, error, serial, endSerial }) =>
+      seriesOf(call) === seriesOf(own.call) &&
+      serial < place &&
+      own.serial < endSerial &&
+      ![undefined, 'aborted'].includes(error) &&
+      !mustSucceed(world, call),
+  );
+}
+
 /** Compares what the clients were told with what the cluster has applied. */
 export function checkWrites(world: World, outcomes: readonly Outcome[], changes: readonly Change[]): Violation[] {
   const violations: Violation[] = [];
@@ -77,7 +94,10 @@ export function checkWrites(world: World, outcomes: readonly Outcome[], changes:
   for (const outcome of outcomes) {
     const { call, error } = outcome;
     const name = `${call.kind} ${call.tag} of ${call.key}`;
-    if (error === 'endless' || (error !== undefined && mustSucceed(world, call)))
+    if (
+      error === 'endless' ||
+      (error !== undefined && mustSucceed(world, call) && !isBehindFailure(world, outcome, outcomes))
+    )
       report('failed call', `${name} failed with ${error}`);
     const isWrite = call.kind !== 'get' && call.kind !== 'renew';
     if (isWrite && refusesTxn(world) && (error === undefined || error === 'OUTCOME_UNKNOWN'))

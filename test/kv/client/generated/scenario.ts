@@ -101,14 +101,14 @@ async function runWorkload(kv: KvClient, callers: readonly Caller[], clock: Step
   const run = async ({ steps }: Caller) => {
     for (const { delayMs, call } of steps) {
       if (delayMs > 0) await clock.sleep(delayMs);
-      outcomes.push({ serial: started++, ...(await makeCall(kv, call, clock)) });
+      outcomes.push({ serial: started++, ...(await makeCall(kv, call, clock)), endSerial: started });
     }
   };
   await Promise.all(callers.map(run));
   return outcomes;
 }
 
-async function makeCall(kv: KvClient, call: Call, clock: SteppedClock): Promise<Omit<Outcome, 'serial'>> {
+async function makeCall(kv: KvClient, call: Call, clock: SteppedClock): Promise<Omit<Outcome, 'serial' | 'endSerial'>> {
   const { kind, key, tag, size, abortsAfterMs } = call;
   const stop = new AbortController();
   if (abortsAfterMs !== undefined) clock.setTimer(abortsAfterMs, () => stop.abort());
