@@ -175,7 +175,7 @@ export class LeaderTask {
       this.#running = undefined;
       if (failure !== undefined || run.stop.signal.aborted) this.#current = undefined;
       if (failure !== undefined) {
-        // The failure is recorded first, since a listener of the signals may close the node or end the process.
+        // The failure is recorded first, since a listener of the signals may close the node.
         if (!this.#stopped) void this.#fail(failure, this.#deps.nowMs() - startMs);
         // `Promise.all` rejects while its other branches are still running.
         this.#abort(run.lost, failure);
