@@ -13,6 +13,7 @@ export class Readiness {
   readonly #facts: HostFacts;
   /** The groups in which this process has not voted yet. Undefined until it knows the current catalogue. */
   #awaited: Map<GroupNumber, string> | undefined;
+  #groupsAtStart: readonly GroupNumber[] | undefined;
 
   constructor(facts: HostFacts) {
     this.#facts = facts;
@@ -28,6 +29,7 @@ export class Readiness {
     )
       return;
     this.#awaited ??= new Map(Array.from(catalogue.listings.values(), ({ number, name }) => [number, name]));
+    this.#groupsAtStart ??= [...this.#awaited.keys()];
     for (const [number, name] of this.#awaited)
       if (this.#unfinished(number, name) === undefined) this.#awaited.delete(number);
   }
@@ -48,9 +50,9 @@ export class Readiness {
   /** With `copies: 1`, every group that a release cannot start looks broken, so that release would roll through all hosts. */
   protected isReleaseAtFault(broken: number): boolean {
     if (broken < SUSPICIOUS_STARTS) return false;
-    const facts = this.#facts;
-    const listings = [...facts.catalogue.listings.values()];
-    return broken > listings.filter(({ number }) => facts.viewOf(number)?.isStarting === false).length;
+    // Later groups do not count, since a bad migration fails only on existing data.
+    const running = this.#groupsAtStart?.filter((number) => this.#facts.viewOf(number)?.isStarting === false) ?? [];
+    return broken > running.length;
   }
 
   /** Returns the group if this host should vote in it, and does not. */

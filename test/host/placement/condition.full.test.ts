@@ -291,6 +291,17 @@ describe('readiness', () => {
     expect(await rollOutBadRelease()).toEqual([]);
   });
 
+  test('groups that are created afterwards do not make such a host ready', async () => {
+    const hosts = await settled('a', 3, { copies: 1 });
+    const start = (options, name) => (name.startsWith('new') ? ReplicatedMap.start(options) : broken());
+    hosts.kill('a');
+    await hosts.start('a', { start });
+    await hosts.clock.advance(6_000);
+    for (const name of ['new1', 'new2', 'new3', 'new4']) await hosts.settle(hosts.place(name, { copies: 1 }));
+    await hosts.clock.advance(2_000);
+    expect(isReady(hosts, 'a')).toBe(false);
+  });
+
   test('mutant: without that rule, a release that breaks all tenants reaches every host', async () => {
     vi.spyOn(Readiness.prototype, 'isReleaseAtFault').mockReturnValue(false);
     expect(await rollOutBadRelease()).toEqual(['a', 'b', 'c']);
