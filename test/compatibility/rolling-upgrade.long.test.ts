@@ -130,7 +130,9 @@ describe('A rolling upgrade from 3.0', () => {
 
   test('of three voters and two members keeps one acting leader per election, with rising tokens', LIMIT, async () => {
     await using server = await NatsServer.start();
-    await using deployment = await Deployment.create({ servers: server.url, voters: ['v1', 'v2', 'v3'], ...POOL });
+    // Most steps wait two leases for a member that has stepped down.
+    const settings = { servers: server.url, voters: ['v1', 'v2', 'v3'], ...POOL, promiseMs: 2_000 };
+    await using deployment = await Deployment.create(settings);
     const upgrade = new Upgrade(deployment, current, ['main', ...SHARDS]);
     await upgrade.begin(release, { v1: 'voter', v2: 'voter', v3: 'voter', m1: 'pool-member', m2: 'pool-member' });
     // One member goes first and the other last, so that an old and a new member meet every mix of voters.
