@@ -121,6 +121,7 @@ class TaggedError extends Error {
 }
 const ownCause = errorWith({});
 ownCause.cause = ownCause;
+const shared = errorWith({ code: 'E' });
 const unreadable = {
   enumerable: true,
   get() {
@@ -140,7 +141,19 @@ test.each([
   ['an error that is its own cause', ownCause, { ...WHY, cause: WHY }],
   ['an error with a cycle and a bigint', errorWith({ cycle, id: 1n, code: 'E' }), { ...WHY, code: 'E' }],
   ['an error whose getter throws', Object.defineProperty(new Error('why'), 'body', unreadable), WHY],
-  ['an error with toJSON()', errorWith({ toJSON: () => ({ code: 'E', retry() {}, cycle }) }), { code: 'E' }],
+  [
+    'an error that has another one twice',
+    errorWith({ all: [shared, shared] }),
+    { ...WHY, all: Array(2).fill({ ...WHY, code: 'E' }) },
+  ],
+  ['an error with toJSON()', errorWith({ secret: 1, toJSON: () => ({ code: 'E', retry() {} }) }), { code: 'E' }],
+  ['an error whose toJSON() throws', errorWith({ code: 'E', toJSON: unreadable.get }), { ...WHY, code: 'E' }],
+  ['an error whose toJSON() returns a bigint', errorWith({ toJSON: () => 1n }), WHY],
+  [
+    'an error whose toJSON() has a cycle and a bigint',
+    errorWith({ secret: 1, toJSON: () => ({ code: 'E', id: 1n, cycle }) }),
+    { ...WHY, code: 'E' },
+  ],
   ['an error whose toJSON() returns text', errorWith({ toJSON: () => 'text' }), 'text'],
   ['an error that toJSON() returns', { toJSON: () => new Error('why') }, WHY],
 ])('%s is stored wherever it is', (_, error, stored) => {
@@ -150,6 +163,14 @@ test.each([
 
 test('a value with an error is still refused for a bigint or a cycle beside it', () => {
   for (const part of [1n, cycle]) expect(() => carry([new Error('why'), part])).toThrow('cannot be stored as JSON');
+  const holder = { error: new Error('why') };
+  expect(() => carry(Object.assign(holder, { holder }))).toThrow('circular');
+});
+
+test('errors that all refer to each other have their fields stored once', () => {
+  const all = Array.from({ length: 30 }, () => errorWith({ code: 'E' }));
+  for (const error of all) error.all = all;
+  expect(JSON.stringify(carry(all[0]).decoded).match(/"code"/g)).toHaveLength(30);
 });
 
 test('no JSON value is refused or warned about', async () => {
