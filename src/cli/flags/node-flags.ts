@@ -73,7 +73,7 @@ export function readTimingFlags(flags: FlagValues): Partial<Timings> {
 export async function createDriver(
   { flags, env }: CommandCall,
   command: string,
-  beforeNewCa?: (ca: string) => void,
+  beforeNewCa?: (ca: string) => Promise<void>,
 ): Promise<GrpcRpcDriver | HttpRpcDriver | NatsRpcDriver> {
   const address = flags.text('address');
   const http = await readHttpFlags(flags, 'address');

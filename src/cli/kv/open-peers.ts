@@ -136,7 +136,8 @@ export function isSignedBy(pem: string | undefined, ca: string | undefined): boo
   return certificatesIn(pem).some((certificate) => signers.some(({ publicKey }) => certificate.verify(publicKey)));
 }
 
-async function readCertificates(file: string | undefined): Promise<string | undefined> {
+/** Returns the content of a file, unless it cannot be read or is not a regular file. */
+export async function readCertificates(file: string | undefined): Promise<string | undefined> {
   // A named pipe can be read only once.
   if (file === undefined || (await stat(file).catch(() => undefined))?.isFile() === false) return undefined;
   // The driver explains what is wrong with the file.

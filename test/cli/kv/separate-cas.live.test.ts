@@ -1,4 +1,5 @@
 // A running node rejects a CA file that would let its clients act as peers. open-peers.live.test.ts has the start.
+import { writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { connect } from 'node:tls';
@@ -77,16 +78,30 @@ test.each([
   },
 );
 
-test('if both files get the same CA at once, only one of them is accepted', async () => {
+test('if both files get the same CA at once, neither is accepted', async () => {
   await using node = await startNode(overHttps);
-  const { peers, clients } = node.files;
-  await Promise.all([writeFile(peers, casOf('peer', 'other')), writeFile(clients, casOf('client', 'other'))]);
+  // The node runs in this process, so it reads neither file between these two writes.
+  writeFileSync(node.files.peers, casOf('peer', 'other'));
+  writeFileSync(node.files.clients, casOf('client', 'other'));
   await node.untilRejected();
-  expect([await node.accepts('peers', 'other'), await node.accepts('clients', 'other')].sort()).toEqual([false, true]);
+  expect([await node.accepts('peers', 'other'), await node.accepts('clients', 'other')]).toEqual([false, false]);
+  await writeFile(node.files.peers, casOf('peer'));
+  await until(() => node.accepts('clients', 'other'));
+  expect(await node.accepts('peers', 'other')).toBe(false);
+});
+
+test('a rejected --client-ca does not keep the certificate of the peer port from being renewed', async () => {
+  const write = await temporaryFiles();
+  const files = { 'client-ca': await write('clients', casOf('client')) };
+  const flags = { text: (name) => ({ 'token-file': 'tokens', ...files })[name], typed: (name) => files[name] };
+  const cas = new SeparateCas({ flags }, `${casOf('client')}`);
+  await cas.usePeerCa(`${casOf('peer')}`);
+  await writeFile(files['client-ca'], casOf('client', 'peer'));
+  await expect(cas.usePeerCa(`${casOf('peer')}`)).resolves.toBeUndefined();
 });
 
 test('mutant: without the check, the peer port admits a client after a reload', async () => {
-  using _check = vi.spyOn(SeparateCas.prototype, 'usePeerCa').mockReturnValue();
+  using _check = vi.spyOn(SeparateCas.prototype, 'usePeerCa').mockResolvedValue();
   await using node = await startNode(overHttps);
   expect(await node.accepts('peers', 'client')).toBe(false);
   await writeFile(node.files.peers, casOf('peer', 'client'));
