@@ -445,7 +445,7 @@ components:
               - { type: object, required: [write], additionalProperties: false, properties: { id: { $ref: "#/components/schemas/WriteId" }, write: { $ref: "#/components/schemas/Write" } } }
               - { type: object, required: [transaction], additionalProperties: false, properties: { id: { $ref: "#/components/schemas/WriteId" }, transaction: { $ref: "#/components/schemas/Transaction" } } }
     BatchResult:
-      description: One line of the response to a batch.
+      description: One line of the response to a batch. A delete with an id has the version at which it was applied, also with NO_SUCH_KEY.
       type: object
       required: [index, status]
       properties:

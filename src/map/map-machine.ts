@@ -141,6 +141,11 @@ export class MapMachine<Value> implements StateMachine<MapCommand<Value>, MapOut
     return (value === undefined ? 0 : freezeAndMeasure(key, value) - sharedNames.bytesIn(value)) - freed;
   }
 
+  /** The index at which the write with this id was applied, for as long as its receipt is kept. */
+  indexOfWrite(writer: string, serial: number): number | undefined {
+    return this.#receipts.indexOf(writer, serial);
+  }
+
   apply(command: MapCommand<Value>, entry: Entry): MapOutcome {
     this.#enter(entry);
     try {

@@ -54,6 +54,11 @@ export class Receipts {
     return isAcknowledged || fence < this.#floor || fence >= index ? { outcome: 'idTooOld' } : undefined;
   }
 
+  indexOf(writer: string, serial: number): number | undefined {
+    const last = this.#byWriter.get(writer);
+    return last?.serial === serial ? last.index : undefined;
+  }
+
   /** Also call it for a write that has changed nothing, or a late copy could take a lock that was reported as refused. */
   record([, writer, serial, digest]: WriteStamp, index: number, result: MapResult): void {
     this.#put({ writer, serial, digest, index, result });

@@ -6,7 +6,7 @@ import type { BatchCall } from './kv-batches.ts';
 import { type WriteCopies, writeInDoubt } from './kv-copies.ts';
 import type { KvOperation } from './kv-exchange.ts';
 import type { KvQueue, QueuedKvCall } from './kv-queue.ts';
-import type { OrderedWrite, WriteTurn } from './kv-write-order.ts';
+import type { Follow, OrderedWrite, WriteTurn } from './kv-write-order.ts';
 
 const IDS_ADVICE =
   '. The client repeats such writes safely once all nodes are upgraded and have responded, and any gateway passes the header graft-fence: see docs/operations/upgrading.md#write-ids';
@@ -50,10 +50,10 @@ export function moveTo<Result>(queue: KvQueue, pending: PendingCall<Result>): Pr
 }
 
 /** Gives up the call's slot, which the write that it waits for may need. */
-export function awaitTurn<Result>(pending: PendingCall<Result>, turn: WriteTurn): Promise<void> {
+export function awaitTurn<Result>(pending: PendingCall<Result>, turn: WriteTurn, follow?: Follow): Promise<void> {
   pending.queue?.leave(pending);
   pending.queue = undefined;
-  return turn.wait(pending.stop);
+  return turn.wait(pending.stop, follow);
 }
 
 /** Returns what the caller gets for `error`. */

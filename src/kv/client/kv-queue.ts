@@ -43,10 +43,15 @@ export class KvQueue {
     this.#maxStalled = maxInFlight * (endpoints - 1);
   }
 
+  /** Whether {@link enter} would give a call its slot before it returns. */
+  get hasRoom(): boolean {
+    return this.#inFlight < this.#maxInFlight;
+  }
+
   /** Resolves when the call may be sent, or rejects with the reason of `stop`. */
   async enter(call: QueuedKvCall): Promise<void> {
     call.stop.throwIfAborted();
-    if (this.#inFlight < this.#maxInFlight) return this.#admit(call);
+    if (this.hasRoom) return this.#admit(call);
     await new Promise<void>((resolve, reject) => {
       const admit = (): void => {
         stopListening();

@@ -1,56 +1,92 @@
 // Keeps one client's writes of each key in the order of the calls (docs/internals/commands.md, the order of writes).
 //
-// Requests can overtake each other, so a write waits until the earlier ones of its keys have ended. To save round trips it may
-// instead follow them into a batch that is not sent yet. A node proposes the calls of a batch in order, but may refuse or
-// repeat any of them, so a follower adds two rules: see `isOvertaken` and `checkOrder`.
+// Requests can overtake each other, so a write waits until the earlier ones of its keys have ended. To save round trips, a write
+// that enters a batch takes the waiting ones along, as its followers. A node proposes the calls of a batch in order, but may refuse
+// or repeat any of them, so followers add two rules: see `isOvertaken` and `checkOrder`.
 import { GraftError } from '../../base/errors.ts';
 import { type StopSignal, untilAborted } from '../../runtime/timeouts.ts';
-import type { KvFailure } from '../protocol/kv-protocol.ts';
+import { type KvFailure, MAX_BATCH_CALLS } from '../protocol/kv-protocol.ts';
+import type { KvEndpoint } from './kv-endpoint.ts';
+
+/** During an upgrade, only some nodes return the versions of deletes, and a load balancer may alternate between them. */
+const VERSIONED_FOR_MS = 60_000;
 
 /** What the order needs to know of a write. */
 export interface OrderedWrite<Result> {
   /** The keys that it changes. */
   readonly keys: readonly string[];
-  /** Returns undefined if a condition has failed. A write that can be applied without a version has no such function. */
+  readonly isDelete?: boolean;
+  /** Returns undefined if a condition has failed, and 0 for a delete without a version. A renewal has no such function. */
   readonly versionOf?: ((result: Result) => number | undefined) | undefined;
 }
 
 /** A node in the list of one key's pending writes. */
-export interface KeyLink {
+interface KeyLink {
   readonly key: string;
   readonly turn: WriteTurn;
+  readonly list: { length: number };
   previous: KeyLink | undefined;
   next: KeyLink | undefined;
+}
+
+/** Adds a waiting write to the unsent batch of this endpoint, and returns true, unless there is no room. */
+export type Follow = (endpoint: KvEndpoint) => boolean;
+
+/** What the writes of one client share. */
+export class KvWriteOrder {
+  /** It has only keys with a pending write. */
+  readonly lastLinks = new Map<string, KeyLink>();
+  /** The number of pending writes for which {@link isBacklog} was true. */
+  backlog = 0;
+  readonly #lastDeleteMs = { versioned: -Infinity, unversioned: -Infinity };
+
+  get haveDeletesVersions(): boolean {
+    return this.#lastDeleteMs.versioned > this.#lastDeleteMs.unversioned + VERSIONED_FOR_MS;
+  }
+
+  onDelete(version: number): void {
+    this.#lastDeleteMs[version > 0 ? 'versioned' : 'unversioned'] = performance.now();
+  }
+
+  /** Whether a new write would have a whole batch of earlier ones before it. */
+  isBacklog({ keys }: OrderedWrite<never>): boolean {
+    return keys.some((key) => (this.lastLinks.get(key)?.list.length ?? 0) >= MAX_BATCH_CALLS);
+  }
 }
 
 /** The place of one write among the pending writes of its keys. */
 export class WriteTurn {
   /** Why an earlier write was given up. That also explains the timeout of one that has only waited. */
   earlierFailures: ReadonlyMap<string, KvFailure> | undefined;
-  readonly #lastLinks: Map<string, KeyLink>;
+  readonly #order: KvWriteOrder;
   readonly #links: KeyLink[];
-  readonly #hasVersion: boolean;
-  /** Cleared by the first try, since a batch that a write has missed takes no more calls. */
-  #mayFollow: boolean;
-  /** The batch of its first copy, if others may follow it there. */
+  readonly #isDelete: boolean;
+  readonly #isBacklog: boolean;
+  /** Set while it waits to be sent. */
+  #follow: Follow | undefined;
+  /** Whether it has ever followed a write, or was followed. */
+  #hasShared = false;
+  /** The batch of its last copy. The next three fields also describe that copy. */
   #batch: object | undefined;
   #followers: WriteTurn[] | undefined;
-  /** Only for a follower: whether its first copy is known to be applied. */
+  /** Only for a follower: whether it is known to be applied. */
   #isApplied: PromiseWithResolvers<boolean> | undefined;
   #isOvertaken: Promise<boolean> | undefined;
   /** The highest version of this write, and of those that it has followed. */
   #version = 0;
   #change: PromiseWithResolvers<void> | undefined;
 
-  /** @param lastLinks shared by the writes of a client. It has only keys with a pending write. */
-  constructor(lastLinks: Map<string, KeyLink>, { keys, versionOf }: OrderedWrite<never>) {
-    this.#lastLinks = lastLinks;
-    this.#hasVersion = versionOf !== undefined;
-    this.#mayFollow = this.#hasVersion;
-    this.#links = keys.map((key) => {
-      const link: KeyLink = { key, turn: this, previous: lastLinks.get(key), next: undefined };
-      if (link.previous !== undefined) link.previous.next = link;
-      lastLinks.set(key, link);
+  constructor(order: KvWriteOrder, write: OrderedWrite<never>) {
+    this.#order = order;
+    this.#isDelete = write.isDelete === true;
+    this.#isBacklog = order.isBacklog(write);
+    if (this.#isBacklog) order.backlog += 1;
+    this.#links = write.keys.map((key) => {
+      const previous = order.lastLinks.get(key);
+      const link: KeyLink = { key, turn: this, list: previous?.list ?? { length: 0 }, previous, next: undefined };
+      link.list.length += 1;
+      if (previous !== undefined) previous.next = link;
+      order.lastLinks.set(key, link);
       return link;
     });
   }
@@ -60,45 +96,36 @@ export class WriteTurn {
     return this.#links.every(({ previous }) => previous === undefined);
   }
 
-  get isFollower(): boolean {
-    return this.#isApplied !== undefined;
+  /** Without a version, its order could not be checked. */
+  get #mayShare(): boolean {
+    return !this.#isDelete || this.#order.haveDeletesVersions;
   }
 
-  /** Resolves when it is first, or should try to follow. */
-  async wait(stop: StopSignal): Promise<void> {
-    const isBatched = ({ previous }: KeyLink): boolean => previous === undefined || previous.turn.#batch !== undefined;
-    while (!this.isFirst && !(this.#mayFollow && this.#links.every(isBatched))) {
+  /** Resolves when it is first, or when `follow` has returned true. */
+  async wait(stop: StopSignal, follow?: Follow): Promise<void> {
+    const lastBatch = this.#batch;
+    this.#follow = follow;
+    while (!this.isFirst && (follow === undefined || this.#batch === lastBatch)) {
       this.#change ??= Promise.withResolvers();
       await untilAborted(this.#change.promise, stop);
     }
+    this.#follow = undefined;
   }
 
-  /**
-   * Returns whether the write may be sent.
-   * @param batch the unsent batch that it would join, before any other code runs.
-   */
-  tryToFollow(batch: object | undefined): boolean {
-    this.#mayFollow = false;
-    const earlier = this.#links.flatMap(({ previous }) => previous?.turn ?? []);
-    if (earlier.some((turn) => batch === undefined || turn.#batch !== batch)) return false;
-    for (const turn of earlier) {
-      turn.#followers ??= [];
-      turn.#followers.push(this);
-      this.#isApplied ??= Promise.withResolvers();
-    }
-    return true;
-  }
-
-  /** Lets the next writes follow this one. */
-  onBatched(batch: object | undefined): void {
-    if (!this.#hasVersion) return;
-    this.#batch = batch;
-    for (const { next } of this.#links) if (next !== undefined) next.turn.#wake();
+  /** Call it when the write has just entered the unsent batch of an endpoint. Takes the waiting writes along. */
+  lead(endpoint: KvEndpoint): void {
+    if (!this.#mayShare) return;
+    this.#enter(endpoint);
+    const entered: WriteTurn[] = [this];
+    for (const turn of entered)
+      for (const next of turn.#links.flatMap((link) => link.next?.turn ?? []))
+        if (next.#tryToFollow(endpoint)) entered.push(next);
   }
 
   /** @param version undefined unless the write is known to be applied. */
   onResponse(version: number | undefined): void {
     this.#isApplied?.resolve(version !== undefined);
+    if (this.#isDelete && version !== undefined) this.#order.onDelete(version);
   }
 
   /** Resolves, once that is known, with whether a follower was applied. A repetition of this write would then replace it. */
@@ -112,12 +139,14 @@ export class WriteTurn {
   /**
    * Call it with the result, once the write is first. A node may have sent a lost proposal again after the next one, or a lost
    * response may have hidden that an earlier write was overtaken.
-   * @throws GraftError `OUTCOME_UNKNOWN` if a write that it has followed was applied after it.
+   * @throws GraftError `OUTCOME_UNKNOWN` if a write that it has followed was applied after it, or if it has no version to tell.
    */
   checkOrder(version: number | undefined): void {
-    if (version === undefined) return;
-    const text = 'the write was applied, but an earlier one of this client was delayed, and may have replaced it';
-    if (version < this.#version) throw new GraftError('OUTCOME_UNKNOWN', `${text}. Read the key before you repeat it`);
+    if (version === undefined || !this.#hasShared) return;
+    if (version === 0 || version < this.#version) {
+      const text = "the write was applied, but possibly not in the order of this client's calls";
+      throw new GraftError('OUTCOME_UNKNOWN', `${text}. Read the key before you repeat it`);
+    }
     this.#version = version;
   }
 
@@ -127,18 +156,42 @@ export class WriteTurn {
    */
   end(failures: ReadonlyMap<string, KvFailure> | undefined): void {
     this.onResponse(undefined);
-    for (const { key, previous, next } of this.#links) {
+    if (this.#isBacklog) this.#order.backlog -= 1;
+    const { lastLinks } = this.#order;
+    for (const { key, list, previous, next } of this.#links) {
+      list.length -= 1;
       if (previous !== undefined) previous.next = next;
       if (next !== undefined) {
         next.previous = previous;
-        if (next.turn.isFollower) next.turn.#version = Math.max(next.turn.#version, this.#version);
+        if (next.turn.#hasShared) next.turn.#version = Math.max(next.turn.#version, this.#version);
         next.turn.earlierFailures = failures;
         next.turn.#wake();
-      } else if (previous === undefined) this.#lastLinks.delete(key);
-      else this.#lastLinks.set(key, previous);
+      } else if (previous === undefined) lastLinks.delete(key);
+      else lastLinks.set(key, previous);
     }
     // The dead tables of the map still refer to this turn, and would drag the batch into V8's old generation.
     this.#batch = undefined;
+  }
+
+  #tryToFollow(endpoint: KvEndpoint): boolean {
+    const earlier = this.#links.flatMap(({ previous }) => previous?.turn ?? []);
+    const isNext = earlier.every((turn) => turn.#batch === endpoint.batches.unsentWrites);
+    if (!isNext || !this.#mayShare || !this.#follow?.(endpoint)) return false;
+    this.#enter(endpoint);
+    this.#isApplied = Promise.withResolvers();
+    this.#hasShared = true;
+    for (const turn of earlier) {
+      turn.#hasShared = true;
+      turn.#followers ??= [];
+      turn.#followers.push(this);
+    }
+    this.#wake();
+    return true;
+  }
+
+  #enter({ batches }: KvEndpoint): void {
+    this.#batch = batches.unsentWrites;
+    this.#follow = this.#followers = this.#isOvertaken = undefined;
   }
 
   #wake(): void {

@@ -48,7 +48,8 @@ export class KvRoutes {
   /** Carries out one call of a batch, and rejects as {@link answer} does. */
   carryOut(call: KvBatchCall, signal: AbortSignal): Promise<CallResult> {
     if (call.kind === 'get') return this.#read(call, signal);
-    return call.kind === 'change' ? this.#write(call, signal) : this.#commit(call.command, signal);
+    if (call.kind === 'transaction') return this.#commit(call.command, signal);
+    return call.value === undefined ? this.#deleteInBatch(call, signal) : this.#write(call, signal);
   }
 
   close(): void {
@@ -122,6 +123,15 @@ export class KvRoutes {
     throw result.outcome === 'noSuchKey' ? noSuchKey(request.key) : conditionFailed(version);
   }
 
+  /** With an id it returns a version, even for a missing key, so that the client can check the order of its writes. */
+  async #deleteInBatch(request: KvChangeRequest, signal: AbortSignal): Promise<CallResult> {
+    const { key, id } = request;
+    const { outcome } = await this.#store.write(commandFor(request, undefined), { signal });
+    const fields = { version: id && this.#store.machine.indexOfWrite(id.writer, id.serial) };
+    if (outcome === 'noSuchKey') throw noSuchKey(key, fields);
+    return fields;
+  }
+
   /**
    * A command in the log has at most one condition: the stored format has room for no more. Other
    * preconditions are evaluated here, and the command then requires the version that they were evaluated for.
@@ -162,6 +172,6 @@ function versionAfter({ outcome, version, conflicts }: MapResult): number | unde
   return conflicts === undefined ? version : conflicts[0]?.version || undefined;
 }
 
-function noSuchKey(key: string): KvError {
-  return new KvError('NO_SUCH_KEY', `there is no key ${describe(key)}`);
+function noSuchKey(key: string, fields = {}): KvError {
+  return new KvError('NO_SUCH_KEY', `there is no key ${describe(key)}`, { fields });
 }

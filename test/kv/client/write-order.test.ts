@@ -4,6 +4,7 @@ import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { GraftError } from '../../../src/base/errors.ts';
 import { WriteTurn } from '../../../src/kv/client/kv-write-order.ts';
+import { MapMachine } from '../../../src/map/map-machine.ts';
 import { serve, until } from '../server/served-map.ts';
 import { clientOf, gateway, movableClock, rejects, relay } from './gateway.ts';
 import { recordBatches, untilBatching } from './sent-batches.ts';
@@ -42,7 +43,7 @@ async function setUp({ machineVersion = 4, direct = true } = {}) {
     );
   const setAll = (length: number) => numbers(length).map((value) => kv.set('k', value));
   const sizes = () => batches.map(({ calls }) => calls.length);
-  return { kv, node, applied, apply, propose, holdNext, setAll, sizes };
+  return { kv, node, applied, apply, propose, holdNext, setAll, sizes, batches };
 }
 
 /** Makes the gateway lose the response to the next request with a write. */
@@ -110,14 +111,63 @@ test.each([2, 4])('at machine version %i, the waiting writes of a key share batc
   expect([applied, sizes()]).toEqual([numbers(300), [128, 128, 44]]);
 });
 
-test('transactions share a batch with sets, and a delete, whose result has no version, with neither', async () => {
+test('transactions share a batch with sets', async () => {
   const { kv, applied, sizes } = await setUp();
   const both = (value) => kv.transaction({ writes: ['j', 'k'].map((key) => ({ key, value })) });
-  await Promise.all([kv.set('j', '0'), kv.set('k', '1'), both('2'), both('3'), kv.delete('k'), kv.set('k', '4')]);
-  expect([applied, sizes()]).toEqual([
-    [...numbers(4), 'delete', '4'],
-    [4, 1, 1],
-  ]);
+  await Promise.all([kv.set('j', '0'), kv.set('k', '1'), both('2'), both('3')]);
+  expect([applied, sizes()]).toEqual([numbers(4), [4]]);
+});
+
+describe('deletes', () => {
+  const mixed = (kv) => [kv.delete('k'), kv.set('k', '0'), kv.delete('k'), kv.delete('k'), kv.set('k', '1')];
+  const RESULTS = [false, expect.any(Number), true, false, expect.any(Number)];
+  const hideVersions = () => mutate(MapMachine.prototype, 'indexOfWrite').mockReturnValue(undefined);
+
+  test('share a batch once one has returned a version', async () => {
+    const { kv, applied, sizes } = await setUp();
+    expect([await Promise.all(mixed(kv)), applied, sizes()]).toEqual([RESULTS, ['0', 'delete', '1'], [1, 4]]);
+  });
+
+  test('are sent one after the other to a node that returns no version, as those of 3.0 do', async () => {
+    hideVersions();
+    const { kv, sizes } = await setUp();
+    expect([await Promise.all(mixed(kv)), sizes()]).toEqual([RESULTS, [1, 1, 1, 1, 1]]);
+  });
+
+  test('end in doubt if they have shared a batch and return no version, and then share none for a while', async () => {
+    const { kv, sizes } = await setUp();
+    await kv.delete('k');
+    const hidden = hideVersions();
+    const results = await outcomes([kv.delete('k'), kv.set('k', '0'), kv.delete('k')]);
+    expect(results).toEqual(['OUTCOME_UNKNOWN', 'done', 'OUTCOME_UNKNOWN']);
+    hidden.mockRestore();
+    await Promise.all(mixed(kv));
+    movableClock()(61_000);
+    await Promise.all(mixed(kv));
+    expect(sizes()).toEqual([1, 3, 1, 1, 1, 1, 1, 1, 4]);
+  });
+
+  test.each([
+    ['finds no key before a set', (kv) => [kv.set('k', '0'), kv.delete('k')]],
+    ['removes a later value', (kv) => [kv.delete('k'), kv.set('k', '0')]],
+  ])('do not succeed along with the set if a lost response has hidden that one %s', async (_, write) => {
+    const { kv, node, propose } = await setUp();
+    await kv.delete('k');
+    propose.mockImplementationOnce(busy);
+    loseResponse(node);
+    expect(await outcomes(write(kv))).toEqual(['done', 'OUTCOME_UNKNOWN']);
+  });
+});
+
+test("one key's backlog fails with BUSY at a limit of its own, and leaves room for other keys", async () => {
+  const { kv, holdNext, setAll } = await setUp();
+  const held = holdNext();
+  const slow = kv.set('k', 'slow');
+  await held;
+  const calls = outcomes([slow, ...setAll(10_200)]);
+  const others = await outcomes([kv.get('other'), kv.set('other', '0'), kv.set('other', '1')]);
+  await kv.close();
+  expect([others, (await calls).filter((code) => code === 'BUSY').length]).toEqual([Array(3).fill('done'), 73]);
 });
 
 test('the writes of several busy keys keep their order when batches fill up', async () => {
@@ -181,18 +231,40 @@ describe('writes of one key that have shared a batch', () => {
     const { node, applied, setAll, sizes } = await setUp();
     fail(node);
     const versions = await Promise.all(setAll(5));
-    expect([applied, versions, sizes()]).toEqual([numbers(5), [2, 3, 4, 5, 6], [5, 1, 1, 1, 1, 1]]);
+    expect([applied, versions, sizes()[0]]).toEqual([numbers(5), [2, 3, 4, 5, 6], 5]);
   });
 
-  test('are repeated one after the other if the last ones are refused', async () => {
-    const { kv, applied, apply, propose, holdNext, setAll } = await setUp();
-    propose.mockImplementationOnce(apply).mockImplementationOnce(busy).mockImplementationOnce(busy);
+  test.each([
+    ['applied', loseResponse],
+    [
+      'not applied',
+      (node) => {
+        node.fault = (response) => {
+          node.fault = relay;
+          response.destroy();
+        };
+      },
+    ],
+  ])('are repeated in a batch, with their ids, if the connection breaks and they were %s', async (_, fail) => {
+    const { node, applied, setAll, batches } = await setUp();
+    fail(node);
+    // Batches would otherwise resume only after a backoff.
+    movableClock()(500);
+    await Promise.all(setAll(100));
+    const [first, ...repetitions] = batches.map(({ calls }) => calls);
+    expect([applied, repetitions.flat()]).toEqual([numbers(100), first]);
+    expect(repetitions.length).toBeLessThan(20);
+  });
+
+  test('are repeated in order, and only once the first has ended, if the last ones are refused', async () => {
+    const { kv, applied, propose, holdNext, setAll, sizes } = await setUp();
     const held = holdNext();
+    propose.mockImplementationOnce(busy).mockImplementationOnce(busy);
     const calls = outcomes(setAll(3));
     const release = await held;
     await kv.set('other', 'other');
     release();
-    expect([await calls, applied]).toEqual([Array(3).fill('done'), ['0', 'other', '1', '2']]);
+    expect([await calls, applied, sizes()]).toEqual([Array(3).fill('done'), ['other', '0', '1', '2'], [3, 1, 2]]);
   });
 
   /** The node refuses the first two writes at once, and applies the third after it has reported that. */
