@@ -81,7 +81,8 @@ describe.each([
     ['re-created', recreate],
     [
       're-created elsewhere',
-      (host) => host.remove('g0').then(() => host.open('g0', { voters: ['d'] }).catch(() => undefined)),
+      // Host b would refuse, since d answers the beats of its new process only when the old grant has ended.
+      (host, _backup, d) => host.remove('g0').then(() => d.open('g0', { voters: ['d'] })),
     ],
     ['restored', (host, backup) => host.restore('g0', backup, { replace: true, voters: ['a', 'b', 'c'] })],
   ])('when a group is %s after its hosts have restarted with shorter timings', async (_how, replace) => {
@@ -92,7 +93,7 @@ describe.each([
     if (isMutant) vi.spyOn(ReplicaControl.prototype, 'longestGrantMs', 'get').mockReturnValue(undefined);
     hosts.network.isolate('a');
     await restart(hosts, 'bc', SHORT);
-    const replaced = replace(hosts.host('b'), backup);
+    const replaced = replace(hosts.host('b'), backup, hosts.host('d'));
     expect(await leadersAtTakeover(hosts)).toBe(leaders);
     await hosts.settle(replaced);
   });
