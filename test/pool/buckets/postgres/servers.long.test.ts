@@ -100,8 +100,8 @@ describe.each([
     sender.tell('ear', 'second');
     while (sender.told.length < 2) await sleep(5);
     expect(receiver.told).toEqual([]);
-    vi.advanceTimersByTime(250);
-    while (receiver.told.length < 2) await sleep(5);
+    // The receiver may still be sweeping, and then sets its timer later.
+    for (; receiver.told.length < 2; await sleep(5)) vi.advanceTimersByTime(10);
     vi.useRealTimers();
     expect(receiver.told).toEqual(['first', 'second']);
   });
