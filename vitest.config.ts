@@ -51,19 +51,32 @@ const releasedManual = [
 ];
 /** These need Go: `npm run test:interop`. */
 const withGo = 'test/verification/interop/**';
-/** Trial runs of benchmarks and tools, searches for mutants, fault matrices, and the largest pools. `--ci` leaves them out. */
+/**
+ * `--ci` leaves these out: the slowest files, searches for mutants, and trial runs of tools. Each product and backend keeps a
+ * run on real servers. CONTRIBUTING.md says which changes need them.
+ */
 const releaseOnly = [
   'test/bench/{command-line.live.full,every-benchmark.long}.test.ts',
-  'test/cli/live/large-pool-dashboard.long.test.ts',
+  'test/cli/flags/wrong-values.live.full.test.ts',
+  'test/cli/{health,troubles}/*.long.test.ts',
+  'test/cli/live/{dashboard,dashboard-operators,large-pool-dashboard,pool-dashboard,pool,schedules,shards}.long.test.ts',
+  'test/compatibility/rolling-upgrade.long.test.ts',
   'test/demo/*.long.test.ts',
-  'test/kv/client/{generated/gateways,write-ids-matrix}.long.test.ts',
+  'test/deploy/kubernetes/{control-plane,kv}.long.test.ts',
+  'test/docs/{membership,recovery-runbooks,runbooks,recipes/forward-to-leader,recipes/outbox-relay}.long.test.ts',
+  'test/host/{disk-space.full,full-heap.long,placement/repair.full}.test.ts',
+  'test/kv/client/{generated/gateways,write-ids,write-ids-matrix}.long.test.ts',
   'test/package/prepare.long.test.ts',
-  'test/pool/buckets/postgres/schedule-groups.long.test.ts',
+  'test/pool/orphans.long.test.ts',
+  'test/pool/buckets/jetstream/{cluster.long,deployments.long,schedule.long,tenants.live.full}.test.ts',
+  'test/pool/buckets/postgres/{database,lost-writes,schedule-groups,servers,set-up,slow-rows,sweeping}.long.test.ts',
+  'test/replica/{disk-space,persistent/shared-paths}.full.test.ts',
+  'test/transport/peers/replicas.long.test.ts',
   'test/verification/chaos/faults.long.test.ts',
   'test/verification/fuzz/canaries.long.test.ts',
   'test/verification/model/{replay,state-key,symmetry}.long.test.ts',
   'test/verification/replica-model/members.long.test.ts',
-  'test/verification/simulation/{bugs/caught.full,command/cli.long}.test.ts',
+  'test/verification/simulation/{bugs/caught.full,command/cli.long,overload/overload.full}.test.ts',
 ];
 
 const inNoProject = [withGo, ...(runsReleaseChecks ? [] : releaseOnly)];

@@ -117,8 +117,8 @@ async function check(args, report) {
     ...(outside.size > 0 ? [`those that cover changes outside the mirror: ${[...outside].join(', ')}`] : []),
     ...lacking.map((file) => `${file}, for lack of nats-server ${FOR_JETSTREAM_CLUSTERS}`),
     'tests whose tool is not installed, such as those of Kubernetes',
-    'interop with Go, models, simulations, the documentation site and the package',
-    'with --release, the files that vitest.config.ts lists as releaseOnly',
+    'interop with Go, simulations, the documentation site and the package',
+    'with --release, the models and the files that vitest.config.ts lists as releaseOnly: see CONTRIBUTING.md',
   ];
   console.log(['', ...summary, '', 'Left to .ci/run:', ...left.map((line) => `- ${line}`)].join('\n'));
 }
