@@ -64,10 +64,22 @@ export type { LoggerLike } from '../runtime/logger.ts';
 export type { Waiting } from '../runtime/timeouts.ts';
 export type { LeadOptions } from '../runtime/work/lead-options.ts';
 export type { Leadership, Work } from '../runtime/work/leader-task.ts';
-export type { PastRun, RunState, RunStatus, ScheduleCounts, ScheduleStatus } from '../schedule/core/schedule.ts';
+export type {
+  PastRun,
+  RunState,
+  RunStatus,
+  ScheduleCounts,
+  ScheduleStatus,
+  SkipReason,
+} from '../schedule/core/schedule.ts';
 export type { CronLike } from '../schedule/cron.ts';
 export type { ScheduledJob, ScheduledRun, ScheduleOptions, ScheduleStore } from '../schedule/options.ts';
-export type { RemoveScheduleOptions, ScheduleControls, TriggerOptions } from '../schedule/schedule-controls.ts';
+export type {
+  RemoveScheduleOptions,
+  ResumeOptions,
+  ScheduleControls,
+  TriggerOptions,
+} from '../schedule/schedule-controls.ts';
 export type { Channel, ChannelContext, ChannelDriver } from '../transport/channel-driver.ts';
 export type { PeerChannel, PeerChannelDriver, PeerReceiver } from '../transport/peer-channel-driver.ts';
 export type { SnapshotOptions } from './backup/backups.ts';

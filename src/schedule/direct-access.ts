@@ -5,7 +5,7 @@ import { isClusterName } from '../base/names.ts';
 import { type Clock, calendarMs } from '../runtime/clock.ts';
 import { forEachAtOnce } from '../runtime/concurrency.ts';
 import { parseScheduleRecord } from './core/record-json.ts';
-import { removedRecord, withPauseRequests } from './core/request-rules.ts';
+import { isPauseCommand, refusalError, removedRecord, withPauseRequests } from './core/request-rules.ts';
 import { isRemoved, type ScheduleStatus } from './core/schedule.ts';
 import { byScheduleName, statusOf } from './core/schedule-status.ts';
 import type { TriggerOutcome } from './core/trigger.ts';
@@ -104,14 +104,16 @@ export async function serveFromStore(
     if (command === 'status') return { status: JSON.stringify(status) };
     const wallMs = calendarMs(clock);
     let changed = removedRecord(record, wallMs);
-    if (command === 'pause' || command === 'resume') {
+    if (isPauseCommand(command)) {
       if (record === undefined) throw new GraftError('SCHEDULE_BLOCKED', String(status?.problem));
-      changed = withPauseRequests(record, { command, ids: [id] }, wallMs);
+      const result = withPauseRequests(record, { command, ids: [id] }, wallMs);
+      if ('code' in result) throw refusalError(name, result);
+      changed = result;
     }
     const isWritten = await stored.write(changed, signal).catch((cause: unknown) => {
       throw unconfirmedTrigger(name, causeText(cause));
     });
-    if (isWritten) return { scheduledAtMs: wallMs };
+    if (isWritten) return { scheduledAtMs: changed.requests?.find(([each]) => each === id)?.[1] ?? wallMs };
   }
 }
 

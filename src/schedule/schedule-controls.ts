@@ -1,6 +1,6 @@
 // The calls with which a program operates its schedules.
 import { aboutSchedule, GraftError } from '../base/errors.ts';
-import type { OptionTable } from '../base/options.ts';
+import { type OptionTable, oneOf } from '../base/options.ts';
 import { checkWaiting, type Waiting } from '../runtime/timeouts.ts';
 import type { PastRun, ScheduleStatus } from './core/schedule.ts';
 import { parseScheduleStatus } from './core/schedule-json.ts';
@@ -12,6 +12,12 @@ import { scheduledAtOf, type TriggerCall } from './remote-trigger.ts';
 export interface TriggerOptions extends Waiting {
   /** Runs the job for this time, which must have passed. Text needs a zone, as in `2027-01-31T03:00:00Z`. */
   readonly scheduledAt?: Date | string | undefined;
+}
+
+/** Options of {@link ScheduleControls.resume}. */
+export interface ResumeOptions extends Waiting {
+  /** Drops the times of the pause, and records them as skipped. Default false. */
+  readonly skipMissed?: boolean | undefined;
 }
 
 /** Options of {@link ScheduleControls.remove}. */
@@ -27,12 +33,12 @@ export interface RemoveScheduleOptions extends Waiting {
 export interface ScheduleControls {
   /** Every schedule, sorted by name. Without PostgreSQL or JetStream, these are the ones that this instance has. */
   list(options?: Waiting): Promise<readonly ScheduleStatus[]>;
-  /** The latest runs, and older ones that have failed, as far as the record has room. The latest attempt is first. */
+  /** The latest runs and skips, and older runs that have failed, as far as the record has room. The latest is first. */
   runs(name: string, options?: Waiting): Promise<readonly PastRun[]>;
   /** Starts no run or retry until {@link resume}. A running job continues, and `trigger()` still works. */
   pause(name: string, options?: Waiting): Promise<void>;
-  /** Ends a pause. The times in it are skipped. */
-  resume(name: string, options?: Waiting): Promise<void>;
+  /** Ends a pause. `missed` and `catchUpMs` decide about its times, as after an outage. */
+  resume(name: string, options?: ResumeOptions): Promise<void>;
   /** Deletes the state and history of a schedule that no instance has any more, so that one of that name begins afresh. */
   remove(name: string, options?: RemoveScheduleOptions): Promise<void>;
 }
@@ -46,6 +52,9 @@ export interface ScheduleAccess {
 const TRIGGER_OPTIONS = {
   group: { prefix: '', names: { signal: true, scheduledAt: true } satisfies OptionTable<TriggerOptions> },
 };
+const RESUME_OPTIONS = {
+  group: { prefix: '', names: { signal: true, skipMissed: oneOf(true, false) } satisfies OptionTable<ResumeOptions> },
+};
 const REMOVE_OPTIONS = {
   group: { prefix: '', names: { signal: true, store: SCHEDULE_STORE } satisfies OptionTable<RemoveScheduleOptions> },
 };
@@ -56,7 +65,10 @@ export function scheduleControls(access: ScheduleAccess): ScheduleControls {
     list: async (options) => await access.list(waiting('list', options)),
     runs: async (name, options) => runsIn(await send(access, name, 'status', waiting('runs', options))),
     pause: async (name, options) => void (await send(access, name, 'pause', waiting('pause', options))),
-    resume: async (name, options) => void (await send(access, name, 'resume', waiting('resume', options))),
+    async resume(name, options = {}) {
+      const signal = checkWaiting('resume', options, RESUME_OPTIONS);
+      await send(access, name, options.skipMissed ? 'resume' : 'continue', { signal });
+    },
     async remove(name, options = {}) {
       checkWaiting('remove', options, REMOVE_OPTIONS);
       await send(access, name, 'remove', options);

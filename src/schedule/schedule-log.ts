@@ -105,8 +105,8 @@ export class ScheduleLog {
       reason === 'unplanned'
         ? 'the previous leader computed other times from the same pattern. If a run is missing, trigger it'
         : `the limit for a late start is ${policy.catchUpMs} ms`;
-    if (reason === 'superseded') reporter.log('info', text, { schedule: name });
-    else this.report(new GraftError('RUN_SKIPPED', `${text}: ${why}`));
+    if (reason === 'tooLate' || reason === 'unplanned') this.report(new GraftError('RUN_SKIPPED', `${text}: ${why}`));
+    else reporter.log('info', text, { schedule: name, reason });
   }
 
   handsOver(): void {

@@ -15,12 +15,13 @@ import type { Clock, Timers } from '../runtime/clock.ts';
 import type { Permits } from '../runtime/concurrency.ts';
 import { ChildSignal, sleepUnlessAborted, timePassed, untilAborted } from '../runtime/timeouts.ts';
 import type { Leadership } from '../runtime/work/leader-task.ts';
-import { type ScheduleCommand, withRequests } from './core/request-rules.ts';
-import { runsOf } from './core/run-history.ts';
+import { refusalError, type ScheduleCommand, withRequests } from './core/request-rules.ts';
+import { historyOf } from './core/run-history.ts';
 import { activityIntervalMs, mayFinishElsewhere, withActivity, withHandover, withOutcome } from './core/run-rules.ts';
 import type { PastRun, RunOutcome, RunStatus, ScheduleLeader, ScheduleRecord, ScheduleStep } from './core/schedule.ts';
 import { nextScheduleStep } from './core/schedule-rules.ts';
 import { type ScheduleState, stateOf } from './core/schedule-status.ts';
+import { parseStored } from './cron.ts';
 import { type FailureHandover, Tenure } from './failure-handover.ts';
 import { type AttemptEnd, attemptJob, type TrackJob } from './job-attempt.ts';
 import { closingWrite, type OpenRun, unstartedRun } from './open-run.ts';
@@ -108,7 +109,7 @@ export class Scheduler {
   }
 
   runs(): readonly PastRun[] | undefined {
-    return this.#stored.latest && runsOf(this.#stored.latest);
+    return this.#stored.latest && historyOf(this.#stored.latest);
   }
 
   /** Resolves once the request is in the store. */
@@ -206,7 +207,7 @@ export class Scheduler {
 
   get #leader(): ScheduleLeader {
     const { timetable, policy, instance } = this.#schedule;
-    return { token: this.#leadership.term, instance, timetable, policy: this.#slot.forgiving(policy) };
+    return { token: this.#leadership.term, instance, timetable, policy: this.#slot.forgiving(policy), parseStored };
   }
 
   /** Returns when there is something new to decide. */
@@ -355,10 +356,7 @@ export class Scheduler {
     if (record?.token !== this.#leadership.term) return await this.#stored.conflict(this.#stop);
     const batch = this.#requests.next();
     const changed = withRequests(record, batch, this.#leader, this.#date.nowMs());
-    if ('code' in changed) {
-      const text = `schedule ${this.#schedule.name} refuses the run, since ${changed.reason}`;
-      return this.#requests.refuse(new GraftError(changed.code, text), batch.ids);
-    }
+    if ('code' in changed) return this.#requests.refuse(refusalError(this.#schedule.name, changed), batch.ids);
     this.#requests.markSent(batch);
     await this.#write(changed);
   }

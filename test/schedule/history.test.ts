@@ -1,5 +1,8 @@
 // The past runs in the record, the event `run`, and the name of the schedule in errors.
 import { expect, test } from 'vitest';
+import { parseScheduleRecord } from '../../src/schedule/core/record-json.ts';
+import { historyOf } from '../../src/schedule/core/run-history.ts';
+import { parseScheduleStatus } from '../../src/schedule/core/schedule-json.ts';
 import { MAX_BYTES } from '../../src/schedule/options.ts';
 import { EPOCH_MS, every, range, Stage, secondOf } from './stage.ts';
 
@@ -79,4 +82,33 @@ test('failures, skips, a hung job and a failing store all name their schedule', 
   await stage.until(100);
   expect(new Set(one.codes)).toEqual(new Set(['WORK_FAILED', 'RUN_SKIPPED', 'SCHEDULE_BLOCKED']));
   expect(one.errors.filter(({ schedule }) => schedule !== 'report')).toEqual([]);
+});
+
+test('the last five skips are kept between the runs, and a successor has them', async () => {
+  const stage = new Stage();
+  const one = stage.start({ missed: 'latest', job: (_run, it) => it.work(2_500) }).elect();
+  await stage.until(30.2);
+  const { history } = one;
+  expect(history.slice(0, 4)).toEqual([
+    '28 running 1',
+    '27 skipped superseded',
+    '26 finished 1',
+    '24 skipped superseded',
+  ]);
+  expect(history.filter((line) => line.includes('skipped'))).toHaveLength(5);
+  expect(parseScheduleStatus(JSON.stringify(one.status)).runs).toEqual(one.status.runs);
+  expect(historyOf(parseScheduleRecord(stage.store.text))).toEqual(one.status.runs);
+});
+
+test('skips never displace a failure', async () => {
+  const failures = async (options) => {
+    const stage = new Stage();
+    const job = (_run, it) => it.work(options.workMs).then(() => Promise.reject(new Error(LONG_ERROR)));
+    stage.start({ missed: 'latest', job }).elect();
+    await stage.until(options.untilSecond);
+    return parseScheduleRecord(stage.store.text).runs.length;
+  };
+  expect(await failures({ workMs: 2_500, untilSecond: 100.2 })).toBe(
+    await failures({ workMs: 990, untilSecond: 40.2 }),
+  );
 });

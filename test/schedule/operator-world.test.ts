@@ -6,7 +6,7 @@ import { range } from './stage.ts';
 /** `SCHEDULE_SEEDS=1-20000` plays more. */
 const [first, last] = process.env['SCHEDULE_SEEDS']?.split('-').map(Number) ?? [1, rounds({ quick: 8, all: 100 })];
 
-test('with operators, crashes, deploys and lost writes, no run is lost, finished twice unasked or started in a pause', {
+test('with operators, edits, crashes, deploys and lost writes, every due time runs or is recorded as skipped, and none is finished twice unasked or started in a pause', {
   timeout: 0,
 }, async () => {
   for (const seed of range(first, last)) expect.soft(await playOperators(seed), `seed ${seed}`).toEqual([]);

@@ -1,4 +1,5 @@
-// A seeded simulation of operators who trigger, pause and resume schedules, while leaders crash, are deployed and lose writes.
+// A seeded simulation of operators who trigger, edit, pause, resume and remove schedules, while leaders crash, are deployed and
+// lose writes. Every due time has to run, or be recorded as skipped for a true reason.
 // The schedulers, the group, the bucket's store and the callers' retries are the real ones. The bucket and the elections are not.
 import { GraftError } from '../../src/base/errors.ts';
 import { BucketScheduleStore } from '../../src/pool/member/bucket-schedule-store.ts';
@@ -7,6 +8,7 @@ import { timePassed } from '../../src/runtime/timeouts.ts';
 import { parseLead } from '../../src/runtime/work/lead-options.ts';
 import { LeaderTasks } from '../../src/runtime/work/leader-tasks.ts';
 import { parseScheduleRecord } from '../../src/schedule/core/record-json.ts';
+import type { SkippedRuns } from '../../src/schedule/core/schedule.ts';
 import { withoutLeader } from '../../src/schedule/direct-access.ts';
 import { shardOf } from '../../src/schedule/group-list.ts';
 import { triggerOnLeader } from '../../src/schedule/remote-trigger.ts';
@@ -19,6 +21,10 @@ import { EPOCH_MS, every, range } from './stage.ts';
 const NAME = 'digest.acme';
 const KEY = `pool.schedules.${NAME}`;
 const INTERVAL_MS = 2_000;
+/** The interval of the pattern after an edit. */
+const EDITED_MS = 3_000;
+/** No write lands later than this after it was sent. */
+const LATEST_WRITE_MS = 6_000;
 /** The most by which a clock is off. */
 const SKEW_MS = 300;
 const OPTIONS = { maxAttempts: 1_000, retries: 1_000, retryDelayMs: 300, timeoutMs: 1_500 };
@@ -27,6 +33,12 @@ const OPTIONS = { maxAttempts: 1_000, retries: 1_000, retryDelayMs: 300, timeout
 export const MUTANTS = {
   'the pause is not stored': /started in a pause/,
   'past pauses are not stored': /was in a pause/,
+  'every pause drops its times': /was lost/,
+  'skips are not stored': /was lost/,
+  'the missed times of an earlier pattern are not recorded': /was lost/,
+  'an edit forgets the run that is due': /was lost/,
+  'a pause holds no earlier request': /was requested before the pause/,
+  'a request does not take the place of a due run': /ran again after its request/,
   'a pause skips the runs that were due before it': /was lost/,
   'requested times are not stored': /request for .* was lost/,
   'a start leaves its request in the queue': /finished twice/,
@@ -35,7 +47,7 @@ export const MUTANTS = {
   'a lost removal is not restored': /after the removal/,
 };
 
-/** @returns what has gone wrong. Odd seeds run the schedule as one of a group. */
+/** @returns what has gone wrong. Odd seeds run the schedule as one of a group, and multiples of three edit it. */
 export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS): Promise<string[]> {
   const [world, rng, harms] = [new SimulatedClock(), seededRng(seed), [] as string[]];
   const upTo = (max: number) => Math.floor(rng.next() * max);
@@ -45,7 +57,15 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
 
   // ---- what the operators know, and what has happened
   /** A pause is certain between the two inner times, and possible between the two outer ones. */
-  const pauses: { askedMs: number; sinceMs: number; untilMs: number; endedMs: number }[] = [];
+  const pauses: { askedMs: number; sinceMs: number; untilMs: number; endedMs: number; isDropped: boolean }[] = [];
+  /** The calls of `trigger`, and until when each may have been recorded. */
+  const triggers: { atMs: number | 'trigger'; endedMs: number }[] = [];
+  /** The interval of each leader's pattern, and of the stored one, over time. */
+  const [intended, stored] = [[], []] as { sinceMs: number; intervalMs: number }[][];
+  const skips = new Map<string, SkippedRuns>();
+  const hasEdits = seed % 3 === 0;
+  const patternOf = (intervalMs: number) => `*/${intervalMs / 1_000} * * * * *`;
+  const drawInterval = () => (hasEdits && chance(0.3) ? EDITED_MS : INTERVAL_MS);
   const requests: { atMs: number; askedMs: number }[] = [];
   /** How often each time was asked for, or may have been. */
   const asks = new Map<number, number>();
@@ -63,11 +83,21 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
   function checkWrite(text: string): void {
     const [before, after] = [parseScheduleRecord(values.at(-1).text ?? ''), parseScheduleRecord(text)];
     if (Buffer.byteLength(text) > 2_048) harms.push('the record is too long');
+    for (const skip of after.skips ?? []) skips.set(JSON.stringify(skip), skip);
+    if (after.pattern !== before?.pattern && !isRestoring) {
+      stored.push({ sinceMs: now(), intervalMs: after.pattern === patternOf(EDITED_MS) ? EDITED_MS : INTERVAL_MS });
+    }
     const { atMs, attempt, state, isManual } = after.last ?? {};
     const isNew = before?.last?.state !== state || before?.last?.atMs !== atMs || before?.last?.attempt !== attempt;
     if (!isNew || isRestoring) return;
-    if (state === 'running' && !isManual && pauses.some(({ sinceMs, untilMs }) => sinceMs < now() && now() < untilMs)) {
-      harms.push(`${atMs} was started in a pause`);
+    const pause = pauses.find(({ sinceMs, untilMs }) => sinceMs < now() && now() < untilMs);
+    if (state === 'running' && pause !== undefined) {
+      const isAsked = triggers.some((each) => [atMs, 'trigger'].includes(each.atMs) && each.endedMs >= pause.askedMs);
+      if (!isManual) harms.push(`${atMs} was started in a pause`);
+      else if (!isAsked) harms.push(`${atMs} was requested before the pause in which it started`);
+    }
+    if (state === 'running' && !isManual && attempt === 1 && successes.has(atMs) && !hasEdits) {
+      harms.push(`${atMs} ran again after its request`);
     }
     // An undone start brings back the run before it, which is no further success.
     if (state !== 'finished' || before?.last?.atMs !== atMs) return;
@@ -77,7 +107,17 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
 
   function mutated(text: string): string {
     const { needs, record = JSON.parse(text) } = JSON.parse(text);
+    const before = parseScheduleRecord(values.at(-1).text ?? '');
     if (mutant === 'the pause is not stored') record.pausedMs = undefined;
+    else if (mutant === 'every pause drops its times' && before?.pausedMs && !record.pausedMs)
+      record.pauses = [...(record.pauses ?? []), [before.pausedMs, now()]];
+    else if (mutant === 'skips are not stored') record.skips = undefined;
+    else if (mutant === 'the missed times of an earlier pattern are not recorded')
+      record.skips = record.skips?.filter((skip) => !skip.includes('edited'));
+    else if (mutant === 'an edit forgets the run that is due' && before?.pattern !== record.pattern)
+      record.nextMs = undefined;
+    else if (mutant === 'a pause holds no earlier request') record.held = undefined;
+    else if (mutant === 'a request does not take the place of a due run') record.claimed = undefined;
     else if (mutant === 'past pauses are not stored') record.pauses = undefined;
     else if (mutant === 'requested times are not stored') record.queue = undefined;
     else if (mutant === 'a pause skips the runs that were due before it')
@@ -163,8 +203,14 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
       lead: (_name, ...args) => lead(...args),
     });
     const member = {
-      ...{ clock, store, schedules, term: undefined as number | undefined },
+      ...{ clock, store, schedules, term: undefined as number | undefined, intervalMs: drawInterval() },
+      edit() {
+        member.intervalMs = drawInterval();
+        intended.push({ sinceMs: now(), intervalMs: member.intervalMs });
+        schedules.setList('digest', [{ id: 'acme', pattern: patternOf(member.intervalMs) }]);
+      },
       elect() {
+        intended.push({ sinceMs: now(), intervalMs: member.intervalMs });
         member.term = ++lastTerm;
         tasks.renew();
         tasks.begin(member.term);
@@ -191,10 +237,17 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
       returns.push({ atMs: +run.scheduledAt, returnedMs: now() });
     };
     if (!hasSchedule) return member;
-    if (seed % 2 === 0) void schedules.run({ name: NAME, pattern: every(INTERVAL_MS / 1_000), job, options: OPTIONS });
+    const pattern = patternOf(member.intervalMs);
+    if (seed % 2 === 0)
+      void schedules.run({
+        name: NAME,
+        pattern: hasEdits ? pattern : every(INTERVAL_MS / 1_000),
+        job,
+        options: OPTIONS,
+      });
     else {
       void schedules.runGroup({
-        group: { name: 'digest', schedules: [{ id: 'acme', pattern: '*/2 * * * * *' }] },
+        group: { name: 'digest', schedules: [{ id: 'acme', pattern }] },
         ...{ job, options: OPTIONS, trackerFor: () => async (call) => void (await call()) },
         lead: (_shards, work, options) =>
           lead((leadership) => work({ ...leadership, shard: shardOf('acme') }), options),
@@ -249,16 +302,22 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
   async function pauseAndResume(): Promise<void> {
     while (!isOver) {
       await timePassed(world, upTo(12_000));
-      const pause = { askedMs: now(), sinceMs: Infinity, untilMs: Infinity, endedMs: Infinity };
+      const pause = {
+        askedMs: now(),
+        sinceMs: Infinity,
+        untilMs: Infinity,
+        endedMs: Infinity,
+        isDropped: upTo(2) === 0,
+      };
       pauses.push(pause);
       await untilConfirmed('pause');
       pause.sinceMs = now();
       await timePassed(world, upTo(10_000));
       pause.untilMs = now();
-      await untilConfirmed('resume');
+      await untilConfirmed(pause.isDropped ? 'resume' : 'continue');
       pause.endedMs = now();
-      // More pauses than this within one backlog are merged.
-      while (parseScheduleRecord(values.at(-1).text)?.pauses?.length >= 3) await timePassed(world, 1_000);
+      // With a fifth such pause within one backlog, the operator would have to give up skipMissed.
+      while (parseScheduleRecord(values.at(-1).text)?.pauses?.length >= 4) await timePassed(world, 1_000);
     }
   }
 
@@ -266,7 +325,10 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
     while (!isOver) {
       await timePassed(world, upTo(8_000));
       const [askedMs, atMs] = [now(), chance(0.3) ? 'trigger' : now() - (now() % INTERVAL_MS) - upTo(10) * INTERVAL_MS];
+      const made = { atMs, endedMs: Infinity };
+      triggers.push(made);
       const result = await call(atMs);
+      if (result !== 'unknown') made.endedMs = now();
       const askedFor = typeof result === 'number' ? result : atMs;
       if (typeof result === 'number') requests.push({ atMs: result, askedMs });
       if (result !== undefined && askedFor === 'trigger') plainTriggers += 1;
@@ -282,6 +344,7 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
   let operators = 2;
   for (const operate of [pauseAndResume, trigger]) void operate().then(() => (operators -= 1));
   for (const _ of range(1, 20)) {
+    if (hasEdits && seed % 2 === 1 && chance(0.3)) leader().edit();
     await world.advance(upTo(8_000));
     const [former, kind] = [leader(), rng.next()];
     if (kind < 0.4) await former.handOver();
@@ -305,11 +368,25 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
     .catch(() => undefined);
 
   // ---- the verdict
-  for (let atMs = firstMs; atMs <= endMs; atMs += INTERVAL_MS) {
+  /** Around an edit, only the times that both patterns have are certain. */
+  function isDue(atMs: number): boolean {
+    const between = (list: typeof stored, fromMs: number) =>
+      list.filter(({ sinceMs }, at) => sinceMs <= atMs + SKEW_MS && (list[at + 1]?.sinceMs ?? Infinity) >= fromMs);
+    const possible = [...between(stored, atMs - SKEW_MS), ...between(intended, atMs - SKEW_MS - LATEST_WRITE_MS)];
+    return possible.every(({ intervalMs }) => atMs % intervalMs === 0);
+  }
+  const dropped = pauses.filter(({ isDropped }) => isDropped);
+  for (let atMs = firstMs; atMs <= endMs; atMs += 1_000) {
     const [times, asked] = [returns.filter((each) => each.atMs === atMs).length, (asks.get(atMs) ?? 0) + plainTriggers];
-    const mayBePaused = pauses.some(({ askedMs, endedMs }) => askedMs - SKEW_MS <= atMs && atMs <= endedMs + SKEW_MS);
-    const isPaused = pauses.some(({ sinceMs, untilMs }) => sinceMs + SKEW_MS < atMs && atMs < untilMs - SKEW_MS);
-    if (times === 0 && !mayBePaused) harms.push(`${atMs} was lost`);
+    const isTrue = {
+      dropped: dropped.some(({ askedMs, endedMs }) => askedMs - SKEW_MS <= atMs && atMs <= endedMs + SKEW_MS),
+      edited: stored.slice(1).some(({ sinceMs }) => sinceMs + SKEW_MS >= atMs),
+    };
+    const isSkipped = skips
+      .values()
+      .some((skip) => skip.firstMs <= atMs && atMs < skip.beforeMs && isTrue[skip.reason]);
+    const isPaused = dropped.some(({ sinceMs, untilMs }) => sinceMs + SKEW_MS < atMs && atMs < untilMs - SKEW_MS);
+    if (times === 0 && isDue(atMs) && !isSkipped) harms.push(`${atMs} was lost`);
     if (times > 0 && isPaused && asked === 0) harms.push(`${atMs} was in a pause, and has run`);
     if ((successes.get(atMs) ?? 0) > 1 + asked) harms.push(`${atMs} was finished twice`);
   }

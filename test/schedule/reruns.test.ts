@@ -1,5 +1,6 @@
 // A run that is started again on request, under its own time.
 import { expect, test } from 'vitest';
+import { awaitsOutcome } from '../../src/schedule/core/run-rules.ts';
 import { every, range, Stage, secondOf } from './stage.ts';
 
 const fail = () => Promise.reject(new Error('down'));
@@ -113,4 +114,72 @@ test('after a backfill, the latest failure still shows, and is what a trigger ru
   expect([one.status.error, await one.trigger()]).toEqual(['down', 200]);
   await stage.until(252);
   expect([one.status.error, await one.trigger()]).toEqual([undefined, 252]);
+});
+
+test("a trigger during the repetition after a deploy adds a run, even if yesterday's has failed", async () => {
+  const job = (run, it) => (secondOf(run) === 100 ? fail() : it.workUnless(run.signal, 20_000));
+  const { stage, one } = await leading({ job }, 201);
+  await one.handOver();
+  const two = stage.start({ pattern: every(100), job }).elect();
+  await stage.until(210);
+  expect(await two.trigger()).toBe(210);
+  await stage.until(290);
+  expect(stage.started).toEqual([100, 200, 200, 210]);
+});
+
+test.each([
+  ['starts the pending attempt', [110, 112]],
+  ['adds nothing to the attempt after it', [137]],
+])('a trigger in the backoff after two crashes %s', async (_what, seconds) => {
+  const job = (_run, it) => it.work(10_000);
+  const { stage, one } = await leading({ job }, 101);
+  one.kill();
+  const two = stage.start({ pattern: every(100), job }).elect();
+  await stage.until(102);
+  two.kill();
+  const three = stage.start({ pattern: every(100), job }).elect();
+  for (const second of seconds) {
+    await stage.until(second);
+    expect(await three.trigger()).toBe(100);
+    await stage.until(second + 1);
+    expect(three.history).toEqual(['100 running 3']);
+  }
+  await stage.until(190);
+  expect(three.history).toEqual(['100 finished 3']);
+});
+
+test.each([
+  [200, [100, 200, 300, 400]],
+  [300, [100, 300, 200, 400]],
+])('a request for second %d, which is due and has not started, runs it once', async (second, started) => {
+  const { stage, one } = await leading({ job: (run, it) => secondOf(run) === 100 && it.work(350_000) }, 420);
+  await one.command(second);
+  await stage.until(490);
+  expect(stage.started).toEqual(started);
+  expect(stage.store.text).not.toMatch(/claimed|skips/);
+});
+
+test('in a pause, any number of missed times can be requested in their order, and ten out of it', async () => {
+  const { stage, one } = await leading({ pattern: every(1) }, 0.5);
+  await one.command('pause');
+  await stage.until(40.5);
+  const results = [];
+  for (const second of [...range(1, 15), ...range(20, 30)]) {
+    results.push(await one.command(second));
+    await stage.clock.advance(5);
+  }
+  expect(results).toEqual([...range(1, 15), ...range(20, 29), 'BUSY']);
+  await one.command('continue');
+  await stage.until(40.9);
+  expect(stage.started.toSorted((a, b) => a - b)).toEqual(range(1, 40));
+});
+
+test("a former leader's late success does not end a rerun that was requested after it", () => {
+  const last = { atMs: 100, attempt: 1, state: 'running', isManual: true };
+  const start = { version: 5, token: 1, last };
+  const repeated = { version: 8, token: 2, last: { ...last, attempt: 2 } };
+  const outcomes = [repeated, { ...repeated, earlierAttempts: 1 }].map((record) =>
+    awaitsOutcome(record, start, { state: 'finished' }),
+  );
+  expect(outcomes).toEqual([true, false]);
 });

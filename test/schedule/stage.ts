@@ -160,14 +160,16 @@ export class Instance {
     );
   }
 
-  /** Like {@link trigger}, for `pause`, `resume`, or the second to run the job for. */
+  /** Like {@link trigger}, for a `PauseCommand`, or the second to run the job for. */
   command(what: string | number, options = {}): Promise<number | string> {
     return this.trigger({ command: typeof what === 'number' ? String(EPOCH_MS + what * 1_000) : what, ...options });
   }
 
-  /** The history as `second state attempt`. */
+  /** The history as `second state attempt`, or `second skipped reason`. */
   get history(): string[] {
-    return this.status.runs.map(({ atMs, state, attempt }) => `${(atMs - EPOCH_MS) / 1_000} ${state} ${attempt}`);
+    return this.status.runs.map(
+      ({ atMs, state, attempt, reason }) => `${(atMs - EPOCH_MS) / 1_000} ${state} ${reason ?? attempt}`,
+    );
   }
 
   elect(): this {

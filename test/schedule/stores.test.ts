@@ -83,9 +83,14 @@ test('the longest record has at most 2,048 characters', () => {
   const operated = {
     ...{ ...record, earlierAttempts: 1_000, pausedMs: atMs },
     ...{ queue: range(1, 11).map(() => atMs), pauses: range(1, 4).map(() => [atMs, atMs]) },
+    ...{ held: range(1, 12).map(() => atMs), claimed: range(1, 10).map(() => atMs) },
   };
   const longest = encodeScheduleRecord({ ...operated, runs: range(1, 20).map(() => record.last) });
-  expect(parseScheduleRecord(longest)).toEqual({ ...operated, error: expect.stringMatching(/^"+…$/) });
+  expect(parseScheduleRecord(longest)).toEqual({
+    ...operated,
+    requests: record.requests.slice(4),
+    error: expect.stringMatching(/^"+…$/),
+  });
   expect(longest.length).toBeLessThanOrEqual(2_048);
 });
 

@@ -83,6 +83,10 @@ const RUN_FLAGS = {
   title: 'The run',
   flags: { at: { value: 'DATE', help: 'its scheduled time, with a zone, such as 2027-01-31T03:00:00Z' } },
 } as const;
+const RESUME_FLAGS = {
+  title: 'For resume',
+  flags: { 'skip-missed': { help: 'drop the times of the pause, and record them as skipped' } },
+} as const;
 const COMMON = { exits: ['noLeader', 'refused', 'unreachable', 'unanswered'], takesWords: true } as const;
 
 const CLUSTER_DETAILS: readonly string[] = [
@@ -98,7 +102,8 @@ const TRIGGER_DETAILS: readonly string[] = [
 ];
 const SCHEDULES_DETAILS: readonly string[] = [
   'list shows every schedule, and runs the latest runs of one. After pause, no run or retry starts until resume, except',
-  'by graft trigger; the times in between are skipped. See docs/guide/schedules.md.',
+  "by graft trigger. The schedule's options missed and catchUpMs then decide which times are made up, as after an",
+  'outage. See docs/guide/schedules.md.',
 ];
 
 export const triggerCommand: Command = {
@@ -127,7 +132,7 @@ export const schedulesCommand: Command = {
   usage: 'list|runs|pause|resume [SCHEDULE] --cluster NAME [options]',
   details: [...SCHEDULES_DETAILS, ...CLUSTER_DETAILS],
   examples: ['graft schedules list --cluster reports', 'graft schedules pause nightly --cluster reports'],
-  flags: CLUSTER_FLAGS,
+  flags: [RESUME_FLAGS, ...CLUSTER_FLAGS],
   run: (call) => operate(call, CLUSTER),
 };
 
@@ -142,15 +147,16 @@ export const poolSchedulesCommand: Command = {
     POOL_DETAILS,
   ],
   examples: ['graft schedules list --pool orders --jetstream', 'graft schedules runs report --pool orders'],
-  flags: POOL_CLIENT_FLAGS,
+  flags: [RESUME_FLAGS, ...POOL_CLIENT_FLAGS],
   run: (call) => operate(call, POOL),
 };
 
-const RESULTS = { pause: 'paused', resume: 'resumed', remove: 'removed' } as const;
+const RESULTS = { pause: 'paused', remove: 'removed' } as const;
 
 async function operate(call: CommandCall, target: Target): Promise<number> {
   const { flags, terminal } = call;
   const [action, ...words] = flags.words;
+  if (flags.switch('skip-missed') && action !== 'resume') throw new UsageError('--skip-missed is for resume');
   if (action === 'list' && words.length === 0) {
     const { schedules = [], omittedSchedules = 0 } = await target.list(call);
     const lines = scheduleLines(schedules, terminal, omittedSchedules, 'table');
@@ -162,7 +168,8 @@ async function operate(call: CommandCall, target: Target): Promise<number> {
     const schedule = nameIn(words, target.defaultName(call));
     const runs = runsIn(await send(call, target, { schedule, command: 'status' }));
     terminal.result({ schedule, runs }, runs.length > 0 ? runLines(runs, terminal) : [`${schedule} has not run yet`]);
-  } else if (action === 'pause' || action === 'resume' || action === 'remove') {
+  } else if (action === 'resume') await resume(call, target, nameIn(words, target.defaultName(call)));
+  else if (action === 'pause' || action === 'remove') {
     const schedule = nameIn(words, target.defaultName(call));
     await send(call, target, { schedule, command: action });
     terminal.result({ schedule, result: RESULTS[action] }, [`${schedule} is ${RESULTS[action]}`]);
@@ -170,12 +177,24 @@ async function operate(call: CommandCall, target: Target): Promise<number> {
   return EXIT.done;
 }
 
+async function resume(call: CommandCall, target: Target, schedule: string): Promise<void> {
+  const skipMissed = call.flags.switch('skip-missed');
+  const next = scheduledAtOf(await send(call, target, { schedule, command: skipMissed ? 'resume' : 'continue' }));
+  const missedSince = skipMissed || next.getTime() > Date.now() ? undefined : next.toISOString();
+  const missed = missedSince && `, and makes up its runs from ${missedSince} on, as far as missed and catchUpMs allow`;
+  call.terminal.result({ schedule, result: 'resumed', missedSince }, [
+    `${schedule} is resumed${skipMissed ? ', and skips the times of its pause' : (missed ?? '')}`,
+  ]);
+}
+
 async function requestRun(call: CommandCall, target: Target): Promise<number> {
   const { flags, terminal } = call;
   const [schedule, at] = [nameIn(flags.words, target.defaultName(call)), flags.text('at')];
   const outcome = await send(call, target, { schedule, command: at === undefined ? 'trigger' : parseTime('--at', at) });
   const scheduledAt = scheduledAtOf(outcome).toISOString();
-  const earlier = parseScheduleStatus(outcome.status)?.runs?.find(({ atMs }) => atMs === outcome.scheduledAtMs);
+  const earlier = parseScheduleStatus(outcome.status)?.runs?.find(
+    ({ atMs, state }) => atMs === outcome.scheduledAtMs && state !== 'skipped',
+  );
   const isRerun = earlier !== undefined && (earlier.state !== 'running' || earlier.attempt > 1 || !earlier.isManual);
   terminal.result({ schedule, scheduledAt, isRerun }, [
     isRerun

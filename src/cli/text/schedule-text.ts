@@ -1,4 +1,4 @@
-import type { PastRun, RunStatus, ScheduleCounts, ScheduleStatus } from '../../schedule/core/schedule.ts';
+import type { PastRun, RunStatus, ScheduleCounts, ScheduleStatus, SkipReason } from '../../schedule/core/schedule.ts';
 import { scheduleFinding } from '../../schedule/core/schedule-finding.ts';
 import type { RunView, ScheduleView, StateView } from '../dashboard/page-protocol.ts';
 import { type Terminal, table } from '../output/terminal.ts';
@@ -20,7 +20,16 @@ const RUN_TONES = {
   failed: 'bad',
   interrupted: 'warn',
   abandoned: 'bad',
+  skipped: 'warn',
 } as const;
+const SKIP_TEXTS: Readonly<Record<SkipReason, string>> = {
+  tooLate: 'too late to be made up',
+  superseded: 'only the latest missed run is made up',
+  dropped: 'dropped at the end of a pause',
+  beforeSince: 'before the since of its entry',
+  edited: 'missed under an earlier pattern or zone',
+  unplanned: 'the previous leader computed other times',
+};
 const COLOURS = { good: 'green', warn: 'yellow', bad: 'red', unseen: 'dim' } as const;
 
 /** Describes a schedule for the terminal and the dashboard. */
@@ -49,13 +58,23 @@ function runViewOf({
   startMs,
   durationMs,
   instance = '-',
-  error = '',
+  reason,
+  untilMs,
+  error = reason === undefined ? '' : `up to ${secondText(untilMs)}: ${SKIP_TEXTS[reason]}`,
 }: PastRun): RunView {
   // The time of an extra run has milliseconds, which `graft trigger --at` needs.
   const scheduled = new Date(atMs).toISOString().replace('.000Z', 'Z');
   const outcome = { tone: RUN_TONES[state], text: isManual ? `${state}, manual` : state };
   const duration = durationMs === undefined ? '-' : durationMs < 1_000 ? `${durationMs} ms` : elapsed(durationMs);
-  return { scheduled, outcome, attempts: String(attempt), started: secondText(startMs), duration, instance, error };
+  return {
+    scheduled,
+    outcome,
+    attempts: String(attempt || '-'),
+    started: secondText(startMs),
+    duration,
+    instance,
+    error,
+  };
 }
 
 export function runLines(runs: readonly PastRun[], terminal: Terminal): readonly string[] {

@@ -27,7 +27,7 @@ export function nodeScheduleAccess(
     const text = `node ${node.settings.id} does not lead; ${leader} does, as far as is known`;
     throw new GraftError(
       'NOT_LEADER',
-      `${text}: call ${call}() on the leader, or use graft ${call === 'trigger' ? call : 'schedules'}`,
+      `${text}: call ${call === 'continue' ? 'resume' : call}() on the leader, or use graft ${call === 'trigger' ? call : 'schedules'}`,
     );
   };
   return {

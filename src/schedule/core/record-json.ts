@@ -2,32 +2,49 @@
 import { fieldsOf, isCount, tryParseJson } from '../../base/json.ts';
 import { isNodeId } from '../../base/names.ts';
 import { shortLine } from '../../base/printable.ts';
-import { MAX_RUN_ERROR_LENGTH, MAX_RUNS, withoutOldest } from './run-history.ts';
-import { isTime, type PastRun, RUN_STATES, type RunStatus, type ScheduleRecord } from './schedule.ts';
+import { MAX_RUN_ERROR_LENGTH, MAX_RUNS, MAX_SKIPS, withoutOldest } from './run-history.ts';
+import {
+  isTime,
+  type PastRun,
+  RUN_STATES,
+  type RunStatus,
+  type ScheduleRecord,
+  SKIP_REASONS,
+  type SkippedRuns,
+} from './schedule.ts';
 
 /** The width of users' columns. It is counted in bytes, which is safe for both kinds of limit. */
 export const MAX_RECORD_LENGTH = 2_048;
 /** An instance of release 2.0 finds such a record unreadable, stops, and logs its beginning. */
 const NEEDS = 'release 3.0: upgrade, or resume the schedule. Do not delete this record';
 const SHORTEST_ERROR_LENGTH = 20;
+const FEWEST_REQUESTS = 4;
 
-/** Leaves out as much history as `maxBytes` demands. If that is not enough for any store, it shortens the error. */
+/** Leaves out as much history as `maxBytes` demands. If that is not enough for any store, it shortens the error and the requests. */
 export function encodeScheduleRecord(record: ScheduleRecord, maxBytes: number = MAX_RECORD_LENGTH): string {
   const { last, retryAtMs, error, pausedMs } = record;
-  const [queue, pauses] = [unlessEmpty(record.queue), unlessEmpty(record.pauses)];
+  const [queue, held, claimed] = [record.queue, record.held, record.claimed].map(unlessEmpty);
+  const lists = { queue, held, claimed, pauses: unlessEmpty(record.pauses), runs: undefined, skips: undefined };
   // A run that waits for its retry is stored as interrupted. Peers read `retryAtMs` only in that state.
-  const stored = { ...record, queue, pauses, last: retryAtMs === undefined ? last : { ...last, state: 'interrupted' } };
+  const stored = { ...record, ...lists, last: retryAtMs === undefined ? last : { ...last, state: 'interrupted' } };
   const encode = (changes: object): string => {
     const fields = { ...stored, ...changes };
     return JSON.stringify((pausedMs ?? queue) === undefined ? fields : { needs: NEEDS, record: fields });
   };
-  for (let runs = record.runs ?? []; runs.length > 0; runs = withoutOldest(runs)) {
-    const text = encode({ runs: runs.map(encodePastRun) });
+  const { runs = [], skips = [] } = record;
+  for (let kept = { runs, skips }; kept.runs.length + kept.skips.length > 0; kept = withoutOldest(kept)) {
+    const text = encode({
+      runs: unlessEmpty(kept.runs)?.map(encodePastRun),
+      skips: unlessEmpty(kept.skips)?.map(encodeSkip),
+    });
     if (Buffer.byteLength(text) <= maxBytes) return text;
   }
-  const text = encode({ runs: undefined });
+  const text = encode({});
   if (text.length <= MAX_RECORD_LENGTH) return text;
-  return encode({ runs: undefined, error: error && shortLine(error, SHORTEST_ERROR_LENGTH) });
+  return encode({
+    error: error && shortLine(error, SHORTEST_ERROR_LENGTH),
+    requests: record.requests?.slice(-FEWEST_REQUESTS),
+  });
 }
 
 /** Returns `undefined` unless `text` is the JSON of a record. A stored record may be padded with blanks on either side. */
@@ -52,6 +69,8 @@ export function parseScheduleRecord(text: string): ScheduleRecord | undefined {
     failures: count('failures'),
     requestedMs: time('requestedMs'),
     queue: list('queue')?.filter(isTime),
+    held: list('held')?.filter(isTime),
+    claimed: list('claimed')?.filter(isTime),
     requests: list('requests')?.filter(isPairOf((id) => typeof id === 'string')),
     gaps: list('gaps')?.filter(isPairOf(isTime)),
     error: typeof error === 'string' ? shortLine(error) : undefined,
@@ -64,6 +83,7 @@ export function parseScheduleRecord(text: string): ScheduleRecord | undefined {
     pausedMs: time('pausedMs'),
     pauses: list('pauses')?.filter(isPairOf(isTime)),
     runs: readPastRuns(list('runs')?.map(decodePastRun)),
+    skips: list('skips')?.flatMap(decodeSkip),
   };
 }
 
@@ -84,11 +104,23 @@ function decodePastRun(entry: unknown): object {
   return { atMs, attempt, state, isManual: manual === 1, startMs, durationMs, instance, error };
 }
 
+function encodeSkip({ firstMs, beforeMs, reason }: SkippedRuns): unknown[] {
+  return [firstMs, beforeMs, reason];
+}
+
+function decodeSkip(entry: unknown): SkippedRuns | [] {
+  const [firstMs, beforeMs, reason] = Array.isArray(entry) ? entry : [];
+  return isTime(firstMs) && isTime(beforeMs) && SKIP_REASONS.includes(reason) ? { firstMs, beforeMs, reason } : [];
+}
+
 /** Returns the valid entries of an untrusted list of {@link PastRun}. */
 export function readPastRuns(list: unknown): readonly PastRun[] | undefined {
   if (!Array.isArray(list)) return undefined;
-  return list.slice(0, MAX_RUNS).flatMap((entry) => {
-    const [run, { startMs, durationMs, instance, error }] = [readRunStatus(entry), fieldsOf(entry)];
+  return list.slice(0, MAX_RUNS + MAX_SKIPS).flatMap((entry): PastRun | [] => {
+    const { atMs, untilMs, reason: given, startMs, durationMs, instance, error } = fieldsOf(entry);
+    const reason = SKIP_REASONS.find((each) => each === given);
+    if (reason && isTime(atMs) && isTime(untilMs)) return { atMs, untilMs, attempt: 0, state: 'skipped', reason };
+    const run = readRunStatus(entry);
     if (run === undefined) return [];
     return {
       ...run,

@@ -1,15 +1,31 @@
-// The past runs in a schedule's record. Only the number of a rerun's attempt depends on them, so they may be lost.
+// The past runs and skips in a schedule's record. Only the number of a rerun's attempt depends on them, so they may be lost.
 import { shortLine } from '../../base/printable.ts';
-import type { PastRun, RunOutcome, RunStatus, ScheduleRecord } from './schedule.ts';
+import type { PastRun, RunOutcome, RunStatus, ScheduleRecord, SkippedRuns } from './schedule.ts';
 
 export const MAX_RUN_ERROR_LENGTH = 80;
 export const MAX_RUNS = 20;
+export const MAX_SKIPS = 5;
 /** Beyond the latest runs, only those that have not finished are kept. */
 const LATEST_RUNS = 10;
 
 /** The history, the latest attempt first. The state of that attempt is the one in `last`. */
 export function runsOf({ last, runs = [] }: ScheduleRecord): readonly PastRun[] {
   return last === undefined ? runs : withLatest(runs, last);
+}
+
+/** What operators see: the runs, and between them the skips. */
+export function historyOf(record: ScheduleRecord): readonly PastRun[] {
+  const history = [...runsOf(record)];
+  for (const { firstMs, beforeMs, reason } of record.skips ?? []) {
+    const at = history.findIndex(({ atMs, startMs = atMs }) => startMs < firstMs);
+    const skip: PastRun = { atMs: firstMs, untilMs: beforeMs - 1, attempt: 0, state: 'skipped', reason };
+    history.splice(at === -1 ? history.length : at, 0, skip);
+  }
+  return history;
+}
+
+export function withSkip(record: ScheduleRecord, skipped: SkippedRuns | undefined): ScheduleRecord {
+  return skipped ? { ...record, skips: [skipped, ...(record.skips ?? [])].slice(0, MAX_SKIPS) } : record;
 }
 
 /** The run with the latest time that has passed. After a backfill, that is not the last run. */
@@ -23,7 +39,7 @@ export function newestRun(record: ScheduleRecord, wallMs: number): PastRun | und
 export function withHistory(record: ScheduleRecord, run: RunStatus, details: Partial<PastRun>): ScheduleRecord {
   const runs = withLatest(runsOf(record), { ...run, ...details });
   const kept = runs.filter(({ state }, at) => at < LATEST_RUNS || state !== 'finished');
-  return { ...record, last: run, runs: kept.length > MAX_RUNS ? withoutOldest(kept) : kept };
+  return { ...record, last: run, runs: kept.length > MAX_RUNS ? withoutOldest({ runs: kept, skips: [] }).runs : kept };
 }
 
 /** Ends the attempt of the last run. When an interrupted one has stopped is unknown. */
@@ -38,10 +54,16 @@ export function withEnd(record: ScheduleRecord, outcome: RunOutcome, wallMs: num
   });
 }
 
-/** Makes room. Successes go first, so that a failure stays until it is run again. The latest run goes last. */
-export function withoutOldest(runs: readonly PastRun[]): readonly PastRun[] {
+export interface StoredHistory {
+  readonly runs: readonly PastRun[];
+  readonly skips: readonly SkippedRuns[];
+}
+
+/** Makes room. Successes go first and then skips, so that a failure stays until it is run again. The latest run goes last. */
+export function withoutOldest({ runs, skips }: StoredHistory): StoredHistory {
   const at = runs.findLastIndex(({ state }) => state === 'finished');
-  return runs.toSpliced(at > 0 ? at : -1, 1);
+  if (at > 0) return { runs: runs.toSpliced(at, 1), skips };
+  return skips.length > 0 ? { runs, skips: skips.slice(0, -1) } : { runs: runs.slice(0, -1), skips };
 }
 
 function withLatest(runs: readonly PastRun[], run: PastRun): readonly PastRun[] {

@@ -1,5 +1,5 @@
 // What operators see of a record, and of a group of schedules.
-import { runsOf } from './run-history.ts';
+import { historyOf } from './run-history.ts';
 import { type ScheduleCounts, type ScheduleRecord, type ScheduleStatus, unlessFuture } from './schedule.ts';
 
 const OVERDUE_MS = 60_000;
@@ -27,7 +27,7 @@ export function stateOf(record: ScheduleRecord, wallMs: number): ScheduleState {
 
 export function statusOf(name: string, record: ScheduleRecord, wallMs: number): ScheduleStatus {
   const { pattern, timezone } = record;
-  return { name, pattern, timezone, ...stateOf(record, wallMs), runs: runsOf(record) };
+  return { name, pattern, timezone, ...stateOf(record, wallMs), runs: historyOf(record) };
 }
 
 /** For how long a scheduled run or a retry has been due without starting, if that is long enough to be a problem. */

@@ -25,8 +25,21 @@ export interface RunStatus {
 export type RunOutcome =
   { readonly state: 'finished' | 'interrupted' } | { readonly state: 'failed'; readonly error: string };
 
-/** A run in the history of a schedule, with the details of its latest attempt where they are known. */
-export interface PastRun extends RunStatus {
+export const SKIP_REASONS = ['tooLate', 'superseded', 'dropped', 'beforeSince', 'edited', 'unplanned'] as const;
+
+/**
+ * `tooLate`: `catchUpMs` has excluded some of the times. `superseded`: only the latest run is made up. `dropped`: a pause was
+ * ended with `skipMissed`. `beforeSince`: the entry's `since` excludes them. `edited`: they are missed times of an earlier
+ * pattern or zone. `unplanned`: the previous leader did not find these times in the same pattern.
+ */
+export type SkipReason = (typeof SKIP_REASONS)[number];
+
+/** A run in the history of a schedule, with the details of its latest attempt where they are known, or a range of skipped times. */
+export interface PastRun extends Omit<RunStatus, 'state'> {
+  /** A `skipped` entry stands for the scheduled times from `atMs` up to `untilMs` that have no run. Its `attempt` is 0. */
+  readonly state: RunState | 'skipped';
+  readonly untilMs?: number | undefined;
+  readonly reason?: SkipReason | undefined;
   /** In milliseconds since 1970. */
   readonly startMs?: number | undefined;
   readonly durationMs?: number | undefined;
@@ -103,6 +116,10 @@ export interface ScheduleRecord {
   readonly requestedMs?: number | undefined;
   /** The times for which the job was asked to run, and has not started yet. */
   readonly queue?: readonly number[] | undefined;
+  /** The times in `requestedMs` and `queue` that were requested before the pause, and wait for its end. */
+  readonly held?: readonly number[] | undefined;
+  /** Due times after `afterMs` that were requested, and so get no regular run. */
+  readonly claimed?: readonly number[] | undefined;
   /** The latest requests of operators, so that one which is sent again changes nothing. */
   readonly requests?: readonly (readonly [id: string, atMs: number])[] | undefined;
   readonly gaps?: readonly ScheduleGap[] | undefined;
@@ -118,10 +135,12 @@ export interface ScheduleRecord {
   /** How many attempts `last` had before it was run again on request. They count toward no limit. */
   readonly earlierAttempts?: number | undefined;
   readonly pausedMs?: number | undefined;
-  /** The pauses that have ended, and that `afterMs` has not passed because earlier runs are still due. */
+  /** The pauses whose times are dropped, until `afterMs` has passed them. */
   readonly pauses?: readonly SchedulePause[] | undefined;
   /** See run-history.ts. */
   readonly runs?: readonly PastRun[] | undefined;
+  /** The latest first. In `runs`, routine skips would displace the failures. */
+  readonly skips?: readonly SkippedRuns[] | undefined;
 }
 
 /** The scheduled times after `fromMs`, up to and including `toMs`, are skipped. */
@@ -163,17 +182,15 @@ export interface ScheduleLeader {
   readonly instance?: string | undefined;
   readonly timetable: Timetable;
   readonly policy: SchedulePolicy;
+  /** Parses the pattern of an earlier leader, if that is possible. */
+  readonly parseStored?: ((record: ScheduleRecord) => Timetable | undefined) | undefined;
 }
 
 /** The runs from `firstMs` up to, but not including, `beforeMs`. */
 export interface SkippedRuns {
   readonly firstMs: number;
   readonly beforeMs: number;
-  /**
-   * `tooLate`: `catchUpMs` has excluded some of them. `superseded`: only the latest run is made up. `unplanned`: the
-   * previous leader did not find these times in the same pattern.
-   */
-  readonly reason: 'tooLate' | 'superseded' | 'unplanned';
+  readonly reason: SkipReason;
 }
 
 export interface AbandonedRun {

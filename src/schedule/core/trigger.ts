@@ -2,7 +2,7 @@
 import type { Term } from '../../base/messages.ts';
 import { isClusterName } from '../../base/names.ts';
 import { shortLine } from '../../base/printable.ts';
-import type { ScheduleCommand } from './request-rules.ts';
+import { isPauseCommand, type ScheduleCommand } from './request-rules.ts';
 import { isTime } from './schedule.ts';
 
 export interface TriggerRequest {
@@ -11,7 +11,7 @@ export interface TriggerRequest {
   readonly id: string;
   /** The fencing token of the addressee. It rejects a request that was meant for an earlier leadership. */
   readonly term: Term;
-  /** `status`, `pause`, `resume`, or the milliseconds of a scheduled time. Absent for a plain trigger. */
+  /** `status`, a `PauseCommand`, or the milliseconds of a scheduled time. Absent for a plain trigger. */
   readonly command?: string | undefined;
 }
 
@@ -38,7 +38,7 @@ export function readTriggerRequest(value: unknown): TriggerRequest | undefined {
 }
 
 export function readCommand(text = 'trigger'): ScheduleCommand | 'status' | undefined {
-  if (text === 'trigger' || text === 'pause' || text === 'resume' || text === 'status') return text;
+  if (text === 'trigger' || text === 'status' || isPauseCommand(text)) return text;
   return /^-?\d+$/.test(text) && isTime(Number(text)) ? Number(text) : undefined;
 }
 
