@@ -83,7 +83,7 @@ function mayBypass(command: TriggerCall['command'], { code }: GraftError): boole
   if (command === 'trigger' || typeof command === 'number') return false;
   if (code === 'NO_LEADER' || code === 'INVALID_OPTION') return true;
   if (command === 'remove') return false;
-  return code === 'NO_ANSWER' || code === 'SCHEDULE_BLOCKED';
+  return code === 'NO_ANSWER' || code === 'SCHEDULE_BLOCKED' || code === 'UPGRADE_NEEDED';
 }
 
 /** Resolves with `undefined` if the store has no such schedule. */

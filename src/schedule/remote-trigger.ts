@@ -109,6 +109,11 @@ export function stillScheduled(schedule: string): GraftError {
   );
 }
 
+export function resumeNeedsUpgrade(schedule: string, leader: string): GraftError {
+  const text = `schedule ${schedule} stays paused, since its leader ${leader} runs release 3.0, which drops the times of a pause`;
+  return new GraftError('UPGRADE_NEEDED', `${text}: upgrade it first, or resume with skipMissed (--skip-missed)`);
+}
+
 /** @param names those that exist. */
 export function unknownSchedule(schedule: string, names: readonly string[]): GraftError {
   if (names.some((name) => name.startsWith(`${schedule}.`))) {

@@ -17,6 +17,7 @@ import {
 } from '../../schedule/remote-trigger.ts';
 import type { RemoveScheduleOptions, ScheduleAccess } from '../../schedule/schedule-controls.ts';
 import type { Schedules } from '../../schedule/schedules.ts';
+import { VERSION } from '../../version.ts';
 import { isElectionName } from '../core/ids.ts';
 import { TriggerSender } from '../trigger-sender.ts';
 import type { PoolTrigger, PoolTriggerResponse } from '../wire/codec.ts';
@@ -125,7 +126,7 @@ export class PoolTriggers implements ScheduleAccess {
     this.#serving += 1;
     // Release 3.0 sends only plain triggers to a leader whose response to the probe has no status.
     const outcome = isProbe
-      ? { status: '{}' }
+      ? { status: JSON.stringify({ version: VERSION }) }
       : await toTriggerOutcome(() => this.#deps.schedules.serve(schedule, { id, term, command }));
     this.#serving -= 1;
     respond({ id, number, ...outcome });
