@@ -203,4 +203,4 @@ groups:
           severity: warning
         annotations:
           summary: 'Schedule {{ $labels.schedule }} in cluster {{ $labels.cluster }} has been paused for {{ $value | humanizeDuration }}'
-          description: 'Its runs are skipped until `graft schedules resume`. See docs/operations/health.md, "Schedules".'
+          description: 'Its runs wait until `graft schedules resume`. See docs/operations/health.md, "Schedules".'

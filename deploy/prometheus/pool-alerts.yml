@@ -203,7 +203,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Schedule {{ $labels.schedule }} in pool {{ $labels.pool }} has been paused for {{ $value | humanizeDuration }}'
-          description: 'Its runs are skipped until `graft schedules resume`. See docs/operations/health.md, "Schedules".'
+          description: 'Its runs wait until `graft schedules resume`. See docs/operations/health.md, "Schedules".'
 
       # The alerts above see only the few schedules that each shard of a group names. This count also has those that are being retried.
       - alert: GraftPoolScheduleGroupFailing

@@ -66,7 +66,10 @@ test.each([
     await vi.waitUntil(() => jobs.runs.includes(PAST), 30_000);
     await other.schedules.pause('report');
     expect(leader.status().schedules).toMatchObject([{ pausedMs: expect.any(Number) }]);
-    await other.schedules.resume('report');
+    // This schedule has a store of its own, so only its leader can end the pause.
+    if (age === 'old') await expect(other.schedules.resume('report')).rejects.toMatchObject({ code: 'UPGRADE_NEEDED' });
+    await other.schedules.resume('report', age === 'old' ? { skipMissed: true } : {});
+    expect(leader.status().schedules[0].pausedMs).toBeUndefined();
     expect(await other.schedules.runs('report')).toContainEqual(expect.objectContaining({ atMs: Date.parse(PAST) }));
     for (const each of [leader, other, ...voters]) expect(each.status().errors).not.toHaveProperty('MALFORMED_MESSAGE');
   },
@@ -87,4 +90,8 @@ test('an old leader of a cluster takes a trigger, a requested time and a pause',
   await vi.waitUntil(() => jobs.runs.includes(PAST), 30_000);
   expect(await graft('schedules', 'pause', '--cluster=c')).toMatchObject({ code: 0 });
   expect(node.status().schedules).toMatchObject([{ pausedMs: expect.any(Number) }]);
+  const stderr = expect.stringMatching(/stays paused, since its leader a runs release 3.0.*--skip-missed/);
+  expect(await graft('schedules', 'resume', '--cluster=c')).toMatchObject({ stderr });
+  expect(await graft('schedules', 'resume', '--cluster=c', '--skip-missed')).toMatchObject({ code: 0 });
+  expect(node.status().schedules[0].pausedMs).toBeUndefined();
 });

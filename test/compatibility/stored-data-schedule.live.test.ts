@@ -56,3 +56,16 @@ test('a schedule record of release 0.5 keeps its crashes, their backoff and the 
   await stage.until(481);
   expect(leader.status.last).toEqual({ atMs: EPOCH_MS + 300_000, attempt: 3, state: 'finished' });
 });
+
+test('a schedule record of release 4.0 keeps its skip, and a requested time waits for the pause and then runs once', async () => {
+  const stage = new Stage();
+  stage.store.text = readFileSync(new URL('../fixtures/stored-schedule-skips/record.json', import.meta.url), 'utf8');
+  stage.lastTerm = 1;
+  await stage.until(770);
+  const leader = stage.start({ pattern: every(100) }).elect();
+  await stage.until(780);
+  expect([stage.started, leader.history]).toEqual([[], ['400 finished 1', '200 skipped dropped', '100 finished 1']]);
+  await leader.command('continue');
+  await stage.until(801);
+  expect([stage.started, leader.codes]).toEqual([[600, 500, 700, 800], []]);
+});

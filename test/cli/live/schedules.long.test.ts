@@ -147,6 +147,7 @@ async function expectRefusals(service: Service, name: string): Promise<void> {
     const result = await service.graft(...command.split(' '), typo);
     expect.soft(result, command).toMatchObject(refusal(`did you mean ${name}?`));
   }
+  expect(await service.graft('schedules', 'pause', name, '--skip-missed')).toMatchObject(refusal('is for resume'));
   expect(service.attempts).toEqual(before);
 }
 
