@@ -24,6 +24,8 @@ export type MemberCall =
   | { readonly kind: 'joinGroup'; readonly group: ShardGroup }
   /** Accepts no further shards of the group. Those that this member leads are unaffected. */
   | { readonly kind: 'leaveGroup'; readonly group: ElectionName }
+  /** Balancing hands a pinned shard over only after a long wait. A pin ends with its leadership (rule P12, fair share). */
+  | { readonly kind: 'pin'; readonly election: ElectionName; readonly isPinned: boolean }
   /** Like `leave`, but rejoins once the other members have had their turn (rule P8). */
   | { readonly kind: 'stepDown'; readonly election: ElectionName }
   /** Leaves every election. `closed` follows once others can take over, or after a timeout. */

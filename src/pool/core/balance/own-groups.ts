@@ -13,6 +13,10 @@ import type { Surplus } from './group-ledger.ts';
 import { ShardList } from './shard-list.ts';
 
 const DEFAULT_BACKOFF: BackOffOptions = Object.freeze({ firstMs: 1_000, maxMs: 60_000, resetAfterMs: 60_000 });
+/** How long balancing waits for pinned shards. Their runs may overlap, so that they are never idle. */
+const MAX_PIN_WAIT_MS = 900_000;
+/** A shorter gap does not restart that wait, since any change of a group voids the voters' advice for a moment. */
+const PIN_WAIT_GAP_MS = 60_000;
 
 export interface OwnShard {
   readonly own: OwnGroup;
@@ -55,6 +59,11 @@ export class OwnGroups {
     return own;
   }
 
+  pin(election: ElectionName, isPinned: boolean): void {
+    const shard = this.find(election);
+    shard?.own.pin(shard.key, isPinned);
+  }
+
   leave(group: ElectionName): void {
     this.#groups.delete(group);
   }
@@ -89,6 +98,10 @@ export class OwnGroup {
   readonly #kept = new Map<ShardKey, number>();
   /** The shards that this member leads until their work has drained. */
   readonly #handedOver = new Set<ShardKey>();
+  /** The shards that this member leads, and whose work should not be interrupted for the sake of balance. */
+  readonly #pinned = new Set<ShardKey>();
+  /** When balancing began to wait for pinned shards, and when it last did. */
+  readonly #pinWait = { fromMs: 0, lastMs: Number.NEGATIVE_INFINITY };
   readonly #probation: Probation;
 
   constructor({ group, backoff = DEFAULT_BACKOFF }: ShardGroup) {
@@ -101,7 +114,7 @@ export class OwnGroup {
     this.list = new ShardList(given);
     this.#isDraining = given.isDraining === true;
     this.#maxMoves = given.maxMoves ?? DEFAULT_MAX_MOVES;
-    for (const keys of [this.#refused, this.#kept, this.#handedOver]) {
+    for (const keys of [this.#refused, this.#kept, this.#handedOver, this.#pinned]) {
       for (const key of keys.keys()) if (!this.list.has(key)) keys.delete(key);
     }
   }
@@ -148,6 +161,12 @@ export class OwnGroup {
   lose(key: ShardKey): void {
     this.#kept.delete(key);
     this.#handedOver.delete(key);
+    this.#pinned.delete(key);
+  }
+
+  pin(key: ShardKey, isPinned: boolean): void {
+    if (isPinned && this.#kept.has(key)) this.#pinned.add(key);
+    else this.#pinned.delete(key);
   }
 
   /**
@@ -167,18 +186,26 @@ export class OwnGroup {
 
   /**
    * Chooses the shards to hand over, so that at most `maxMoves` drain at a time. The longest-held go first; otherwise a
-   * shard that has just come back, because nobody else could take it, would be handed over again and again.
+   * shard that has just come back, because nobody else could take it, would be handed over again and again. Pinned shards
+   * go last, and only in a drain or after a long wait.
    */
-  handOver(surplus: Surplus | undefined, maxMoves: number): readonly ShardKey[] {
+  handOver(surplus: Surplus | undefined, maxMoves: number, nowMs: number): readonly ShardKey[] {
     const { share = Number.POSITIVE_INFINITY, movable } = this.#isDraining ? { share: 0 } : (surplus ?? {});
     const count = Math.min(this.#kept.size - share, maxMoves - this.#handedOver.size);
     const chosen: ShardKey[] = [];
-    for (const key of movable ?? this.#kept.keys()) {
-      if (chosen.length >= count) break;
-      if (!this.#kept.delete(key)) continue;
-      this.#handedOver.add(key);
-      chosen.push(key);
-    }
+    const choose = (isPinned: boolean): void => {
+      for (const key of movable ?? this.#kept.keys()) {
+        if (chosen.length >= count) break;
+        if (this.#pinned.has(key) !== isPinned || !this.#kept.delete(key)) continue;
+        this.#handedOver.add(key);
+        chosen.push(key);
+      }
+    };
+    choose(false);
+    if (chosen.length >= count || this.#pinned.size === 0) return chosen;
+    if (nowMs > this.#pinWait.lastMs + PIN_WAIT_GAP_MS) this.#pinWait.fromMs = nowMs;
+    this.#pinWait.lastMs = nowMs;
+    if (this.#isDraining || nowMs >= this.#pinWait.fromMs + MAX_PIN_WAIT_MS) choose(true);
     return chosen;
   }
 }

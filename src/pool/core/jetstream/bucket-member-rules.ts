@@ -184,6 +184,9 @@ export class BucketMemberRules {
         this.#elections.leaveGroup(input.group);
         this.#isWithdrawing = true;
         break;
+      case 'pin':
+        this.#elections.pin(input.election, input.isPinned);
+        break;
       case 'leave':
         this.#announceWithdrawal(input);
         this.#elections.leave(input.election, input);

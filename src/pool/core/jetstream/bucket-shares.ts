@@ -270,7 +270,7 @@ export class BucketShares {
     const elections = [...this.#views].flatMap(([own, { ledger }]) => {
       const surplus = ledger.surplusOf(this.#deps.own.session, nowMs, plan);
       this.#deps.deadline.atLatest(ledger.recountMs);
-      return own.handOver(surplus, own.maxMoves).map((key) => electionOf(own.group, key));
+      return own.handOver(surplus, own.maxMoves, nowMs).map((key) => electionOf(own.group, key));
     });
     if (elections.length > 0) this.#handOverMs = nowMs + HAND_OVER_EVERY_MS;
     return elections;

@@ -250,6 +250,11 @@ export class MemberRules {
         this.#groups.leave(input.group);
         this.#onGroupChange(input.group, nowMs);
         break;
+      case 'pin':
+        this.#groups.pin(input.election, input.isPinned);
+        // The shard may be busy again before the next response.
+        if (!input.isPinned) this.#handOver(nowMs);
+        break;
       case 'stepDown':
         this.#stepDown(this.#participations.get(input.election), nowMs);
         break;
@@ -301,7 +306,7 @@ export class MemberRules {
     this.#shares.onChange(group);
     this.invitations.keepOnly((election) => this.#isWilling(election));
     this.#announceGroups(nowMs);
-    this.#handOver();
+    this.#handOver(nowMs);
   }
 
   #stepDown(participation: Participation | undefined, nowMs: number): void {
@@ -492,7 +497,7 @@ export class MemberRules {
     this.#shares.receive(link, answer);
     for (const { group, isRefused } of shares) if (isRefused) this.#reportFull(`shard group ${group}`);
     if (neededNames !== undefined) this.#schedule.expectEpochs(nowMs);
-    this.#handOver();
+    this.#handOver(nowMs);
   }
 
   /** Judges by the lease that the voters' responses would give a leader (rule P15, unwell members). */
@@ -512,10 +517,10 @@ export class MemberRules {
   }
 
   /** Hands over shards if this member leads more than its share (rule P12, fair share). */
-  #handOver(): void {
+  #handOver(nowMs: number): void {
     for (const own of this.#groups.all()) {
       const surplus = this.#shares.surplusOf(own.group, this.shareQuorum());
-      for (const key of own.handOver(surplus, this.maxHandedOver(own)))
+      for (const key of own.handOver(surplus, this.maxHandedOver(own), nowMs))
         this.#outbox.handOver(electionOf(own.group, key));
     }
   }
