@@ -36,10 +36,11 @@ export type ScheduleGroupJob = (run: ScheduleGroupRun) => unknown;
 
 /** Options of `schedule()` for a group. They apply to each of its schedules. */
 export interface ScheduleGroupOptions extends ScheduleOptions {
-  /** How many runs of the group one member has at once. 1 to 10000. Default 10. */
+  /**
+   * How many runs of the group one member has at once. Without `timeoutMs`, a run stops counting after 15 minutes. 1 to
+   * 10000. Default 10.
+   */
   readonly concurrency?: number | undefined;
-  /** As for one schedule. Default 15 minutes, since a hung job would keep others waiting. */
-  readonly timeoutMs?: number | undefined;
 }
 
 /** The hash and this number decide whose fencing tokens a record holds, so they can never change. */

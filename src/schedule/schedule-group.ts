@@ -2,21 +2,22 @@
 // shard runs a Scheduler for each of its schedules. So they need no elections of their own.
 import { aboutSchedule, GraftError, publishedText } from '../base/errors.ts';
 import { Permits } from '../runtime/concurrency.ts';
-import { ChildSignal, forManyCalls, nextTurn, onAbort, sleepUnlessAborted, untilAborted } from '../runtime/timeouts.ts';
+import { forManyCalls, nextTurn, onAbort, sleepUnlessAborted, untilAborted } from '../runtime/timeouts.ts';
 import type { Leadership } from '../runtime/work/leader-task.ts';
 import type { SchedulePolicy, ScheduleStatus } from './core/schedule.ts';
 import { scheduleFinding } from './core/schedule-finding.ts';
 import { MAX_NAMED } from './core/schedule-json.ts';
-import { type ShardStatus, summaryOf } from './core/schedule-status.ts';
+import { overdueMsOfWaiting, type ShardStatus, summaryOf } from './core/schedule-status.ts';
 import { GroupList, type GroupSchedule, type ScheduleGroupJob, shardElection, shardOf } from './group-list.ts';
 import type { TrackJob } from './job-attempt.ts';
 import type { ScheduledJob, ScheduleStore } from './options.ts';
-import { RECHECK_MS, type RegisteredSchedule, Scheduler } from './scheduler.ts';
+import { RunSlot } from './run-slot.ts';
+import { type GroupPlace, RECHECK_MS, type RegisteredSchedule, Scheduler } from './scheduler.ts';
 import { SteadyDate } from './steady-date.ts';
 
 /** More calls of the store in one round trip would delay the renewal of the leases. */
 const MAX_CALLS = 100;
-/** How many schedules start or wake up in one turn of the event loop. Each may compute for a millisecond or two. */
+/** How many schedules start, wake up or stop in one turn of the event loop. Each may compute for a millisecond or two. */
 const MAX_PER_TURN = 8;
 /** A larger difference between the date and the timers is a step of the clock. */
 const MAX_DRIFT_MS = 100;
@@ -27,7 +28,10 @@ export interface ScheduleGroupDeps {
   readonly common: Omit<RegisteredSchedule, 'job' | 'track' | 'timetable' | 'handover'>;
   readonly job: ScheduleGroupJob;
   readonly concurrency: number;
+  /** See {@link RunSlot}. All groups of a member share it, since a crash ends the runs of all. */
+  readonly afterCrashes: Permits;
   readonly timezone: string | undefined;
+  readonly pin: (election: string, isPinned: boolean) => void;
   readonly trackerFor: (election: string) => TrackJob;
   readonly watch: (name: string, onValue: (text: string | undefined) => void) => (() => void) | undefined;
 }
@@ -44,13 +48,23 @@ interface ActiveSchedule {
   done?: Promise<void>;
 }
 
+/** One leadership of a shard. */
+interface LedShard {
+  readonly leadership: Leadership;
+  /** The schedules that have begun under it, by the controller that stops them. */
+  readonly started: Map<AbortController, ActiveSchedule>;
+  /** The ids of those that pin it. */
+  readonly busy: Set<string>;
+}
+
 /** One call of `schedule()` for a group. */
 export class ScheduleGroup {
   readonly #deps: ScheduleGroupDeps;
-  readonly #shared: NonNullable<RegisteredSchedule['shared']>;
+  readonly #date: SteadyDate;
+  readonly #slots: Permits;
   readonly #calls = new Permits(MAX_CALLS);
   readonly #turns = new Permits(MAX_PER_TURN);
-  readonly #led = new Map<number, Leadership>();
+  readonly #led = new Map<number, LedShard>();
   /** The last status of each shard in `#led`, the oldest first. */
   readonly #statuses = new Map<number, ShardStatus | undefined>();
   /** By id. One whose job hangs stays here, also after its shard has moved. */
@@ -63,8 +77,8 @@ export class ScheduleGroup {
   constructor(deps: ScheduleGroupDeps, schedules: readonly GroupSchedule[]) {
     this.#deps = deps;
     this.#list = new GroupList(deps.common.name, schedules, deps.timezone);
-    const date = new SteadyDate(deps.common.clock, deps.common);
-    this.#shared = { date, slots: new Permits(deps.concurrency), takeTurn: (signal) => this.#takeTurn(signal) };
+    this.#date = new SteadyDate(deps.common.clock, deps.common);
+    this.#slots = new Permits(deps.concurrency);
   }
 
   get store(): ScheduleStore {
@@ -98,7 +112,8 @@ export class ScheduleGroup {
     const { pattern = '', timezone = '' } = schedule?.timetable ?? {};
     const state = problem === undefined ? scheduler?.state() : { problem: publishedText(problem) };
     const status = { name: this.#list.nameOf(id), pattern, timezone, group: this.#deps.common.name, ...state };
-    return scheduler?.isWaitingForSlot ? { ...status, overdueMs: undefined } : status;
+    if (!schedule?.inGroup?.slot.isAwaited) return status;
+    return { ...status, overdueMs: overdueMsOfWaiting(status, schedule.timetable, this.#date.nowMs()) };
   }
 
   /**
@@ -121,7 +136,7 @@ export class ScheduleGroup {
     const all = ids.map((id) => this.#statusOf(id));
     const failing = all.filter(scheduleFinding);
     const paused = all.filter(({ pausedMs }) => pausedMs !== undefined);
-    const waiting = ids.filter((id) => this.#active.get(id)?.scheduler?.isWaitingForSlot).length;
+    const waiting = ids.filter((id) => this.#active.get(id)?.schedule?.inGroup?.slot.isAwaited).length;
     return {
       ...summaryOf(group, all),
       name: shardElection(group, shard),
@@ -134,11 +149,12 @@ export class ScheduleGroup {
   setList(schedules: readonly GroupSchedule[]): void {
     const previous = this.#list;
     this.#list = new GroupList(this.#deps.common.name, schedules, this.#deps.timezone);
-    for (const [id, active] of this.#active) if (!this.#list.isSame(id, previous)) void this.#update(id, active);
+    const changed = [...this.#active].filter(([id]) => !this.#list.isSame(id, previous));
+    void this.#inPortions(changed, (id, active) => void this.#update(id, active));
     for (const shard of this.#led.keys()) this.#startAll(shard);
   }
 
-  /** Applies the latest entry. One that is no longer listed stops at once. */
+  /** Applies the latest entry, or stops a schedule that has none. */
   async #update(id: string, active: ActiveSchedule): Promise<void> {
     if (this.has(id) && active.scheduler) await this.#takeTurn();
     const settings = this.has(id) && active.scheduler ? this.#settingsOf(id) : undefined;
@@ -154,7 +170,10 @@ export class ScheduleGroup {
    * and no faster than the store serves those before them.
    */
   async #takeTurn(signal?: AbortSignal): Promise<void> {
+    if (signal?.aborted) return;
     const turn = this.#turns.acquire().then(async (release) => {
+      // The turns of a leadership that has ended must not delay the next one.
+      if (signal?.aborted) return release();
       (await this.#calls.acquire())();
       await nextTurn(this.#deps.common.clock);
       release();
@@ -162,14 +181,32 @@ export class ScheduleGroup {
     await untilAborted(turn, signal).catch(() => undefined);
   }
 
+  /** Calls `action` at once for the schedules that have a run, and for a few of the others in each turn of the event loop. */
+  async #inPortions<Key>(
+    entries: readonly (readonly [Key, ActiveSchedule])[],
+    action: (key: Key, active: ActiveSchedule) => void,
+  ): Promise<void> {
+    const { running = [], idle = [] } = Object.groupBy(entries, ([, { schedule }]) =>
+      schedule?.open === undefined ? 'idle' : 'running',
+    );
+    for (const entry of running) action(...entry);
+    for (const [at, entry] of idle.entries()) {
+      if (at > 0 && at % MAX_PER_TURN === 0) await nextTurn(this.#deps.common.clock);
+      action(...entry);
+    }
+  }
+
   /** The leader work of one shard. It does not wait for a hung job, which would keep the others from their next owner. */
   async lead(shard: number, leadership: Leadership): Promise<void> {
-    this.#led.set(shard, leadership);
+    const { signal, lost } = leadership;
+    const started: LedShard['started'] = new Map();
+    this.#led.set(shard, { leadership, started, busy: new Set() });
     this.#statuses.set(shard, undefined);
     this.#startAll(shard);
-    await new Promise<void>((resolve) => onAbort(leadership.signal, resolve));
-    const stopping = [...this.#active].filter(([id, { scheduler }]) => scheduler && shardOf(id) === shard);
-    await untilAborted(Promise.all(stopping.map(([, { done }]) => done)), leadership.lost).catch(() => undefined);
+    await new Promise<void>((resolve) => onAbort(signal, resolve));
+    const stopping = [...started.values()].flatMap(({ scheduler, done }) => (scheduler ? [done] : []));
+    void this.#inPortions([...started], (stop) => stop.abort(signal.reason));
+    await untilAborted(Promise.all(stopping), lost).catch(() => undefined);
     this.#led.delete(shard);
     this.#statuses.delete(shard);
   }
@@ -177,39 +214,66 @@ export class ScheduleGroup {
   /** Wakes all schedulers when the date has jumped, until `signal` aborts. */
   async watchDate(signal: AbortSignal): Promise<void> {
     const { clock, timers } = this.#deps.common;
-    const offsetMs = (): number => this.#shared.date.nowMs() - clock.nowMs();
+    const offsetMs = (): number => this.#date.nowMs() - clock.nowMs();
     for (let knownMs = offsetMs(); !signal.aborted; await sleepUnlessAborted(timers, RECHECK_MS, signal)) {
       if (Math.abs(offsetMs() - knownMs) < MAX_DRIFT_MS) continue;
       knownMs = offsetMs();
-      for (const { scheduler } of this.#active.values()) scheduler?.wake();
+      await this.#inPortions([...this.#active], (_id, { scheduler }) => scheduler?.wake());
     }
   }
 
   #startAll(shard: number): void {
-    for (const id of this.#list.ids(shard)) {
-      if (this.#active.has(id)) continue;
-      const active: ActiveSchedule = {};
-      this.#active.set(id, active);
-      active.done = this.#keepRunning(id, active);
-    }
+    const added = this.#list.ids(shard).flatMap((id) => (this.#active.has(id) ? [] : [[id, {}] as const]));
+    void this.#inPortions(added, (id, active) => {
+      if (this.#active.getOrInsert(id, active) === active) active.done = this.#keepRunning(id, active);
+    });
   }
 
   /** Runs a schedule for as long as it is listed and its shard is led. Never rejects. */
   async #keepRunning(id: string, active: ActiveSchedule): Promise<void> {
     const shard = shardOf(id);
-    for (let led = this.#led.get(shard); led?.signal.aborted === false && this.has(id); led = this.#led.get(shard)) {
-      await this.#takeTurn(led.signal);
-      if (led.signal.aborted || !this.has(id)) continue;
-      const stop = new ChildSignal(led.signal);
-      active.stop = stop;
-      await this.#runOnce(id, active, { ...led, signal: forManyCalls(stop.signal), setFailing: () => undefined });
-      stop.detach();
+    for (let led = this.#led.get(shard); led !== undefined && this.#mayRun(id, led); led = this.#led.get(shard)) {
+      active.stop = new AbortController();
+      const signal = forManyCalls(active.stop.signal);
+      const place = this.#placeOf(id, led, signal);
+      led.started.set(active.stop, active);
+      while (!place.isStopping()) {
+        await this.#takeTurn(signal);
+        if (place.isStopping()) break;
+        await this.#runOnce(id, active, { ...led.leadership, signal, setFailing: () => undefined }, place);
+      }
+      place.slot.close();
+      led.started.delete(active.stop);
     }
     this.#active.delete(id);
   }
 
+  #mayRun(id: string, { leadership }: LedShard): boolean {
+    return !leadership.signal.aborted && this.has(id);
+  }
+
+  #placeOf(id: string, led: LedShard, signal: AbortSignal): GroupPlace {
+    const { common, afterCrashes, pin } = this.#deps;
+    const { leadership, busy } = led;
+    const setPinned = (isPinned: boolean): void => {
+      const wasBusy = busy.size > 0;
+      if (isPinned) busy.add(id);
+      else busy.delete(id);
+      // A job can outlive its leadership, and must not release the pin of the next one.
+      if (wasBusy === busy.size > 0 || leadership.signal.aborted) return;
+      pin(shardElection(common.name, shardOf(id)), isPinned);
+    };
+    const { clock, timers, policy } = common;
+    const slot = new RunSlot({
+      ...{ slots: this.#slots, afterCrashes, clock, timers, policy, setPinned },
+      onGranted: () => this.#active.get(id)?.scheduler?.wake(),
+      takeTurn: () => this.#takeTurn(signal),
+    });
+    return { date: this.#date, slot, isStopping: () => signal.aborted || !this.#mayRun(id, led) };
+  }
+
   /** Where a single schedule would step down, this one waits, since the shard has others. */
-  async #runOnce(id: string, active: ActiveSchedule, leadership: Leadership): Promise<void> {
+  async #runOnce(id: string, active: ActiveSchedule, leadership: Leadership, inGroup: GroupPlace): Promise<void> {
     const { common, watch } = this.#deps;
     const { signal } = leadership;
     const settings = this.#settingsOf(id);
@@ -220,7 +284,7 @@ export class ScheduleGroup {
       this.#fail(active, settings);
       return await stopped;
     }
-    const schedule = this.#scheduleOf(id, active, settings);
+    const schedule: RegisteredSchedule = { ...this.#scheduleOf(id, active, settings), inGroup };
     const scheduler = new Scheduler(schedule, leadership);
     const stopWatching = watch(schedule.name, (text) => scheduler.observe(text));
     Object.assign(active, { schedule, scheduler });
@@ -246,7 +310,7 @@ export class ScheduleGroup {
     };
     return {
       ...{ ...common, ...settings, name: this.#list.nameOf(id), job: jobOfId, track, handover: undefined },
-      ...{ shared: this.#shared, calls: this.#calls, open: this.#unrecorded.get(id) },
+      ...{ calls: this.#calls, open: this.#unrecorded.get(id) },
     };
   }
 

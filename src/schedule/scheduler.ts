@@ -4,7 +4,7 @@
 //       ├──────── StoredRecord    reads it, and writes it with a compare-and-set
 //       ├──────── attemptJob      calls the job, with its timeout
 //       ├──────── RunRequests     the requests of operators that are not recorded yet
-//       ├──────── RunSlot         limits the runs of a group
+//       ├──────── RunSlot         limits the runs of a group, and pins their shards
 //       ├──────── FailureHandover lets another member of a pool try a job that keeps failing
 //       └──────── SteadyDate, ScheduleLog, ScheduleHealth
 import { aboutSchedule, GraftError, publishedText } from '../base/errors.ts';
@@ -12,7 +12,6 @@ import type { Term } from '../base/messages.ts';
 import { describe } from '../base/names.ts';
 import { shortLine } from '../base/printable.ts';
 import type { Clock, Timers } from '../runtime/clock.ts';
-import type { Permits } from '../runtime/concurrency.ts';
 import { ChildSignal, sleepUnlessAborted, timePassed, untilAborted } from '../runtime/timeouts.ts';
 import type { Leadership } from '../runtime/work/leader-task.ts';
 import { refusalError, type ScheduleCommand, withRequests } from './core/request-rules.ts';
@@ -27,7 +26,7 @@ import { type AttemptEnd, attemptJob, type TrackJob } from './job-attempt.ts';
 import { closingWrite, type OpenRun, unstartedRun } from './open-run.ts';
 import type { ScheduledJob } from './options.ts';
 import { RunRequests } from './run-requests.ts';
-import { RunSlot } from './run-slot.ts';
+import type { RunSlot } from './run-slot.ts';
 import { ScheduleHealth, STORE_BACKOFF } from './schedule-health.ts';
 import { ScheduleLog, type ScheduleLogOptions, scheduleTime } from './schedule-log.ts';
 import { SteadyDate } from './steady-date.ts';
@@ -47,6 +46,14 @@ const REREAD_FOR_MS = 3_600_000;
 /** A reason for aborting a wait. The default one would capture a stack. */
 const WOKEN = 'woken';
 
+/** What a group gives one of its schedules, for one leadership of its shard. */
+export interface GroupPlace {
+  readonly date: SteadyDate;
+  readonly slot: RunSlot;
+  /** True before `signal` aborts, since a group stops its schedules in portions. */
+  readonly isStopping: () => boolean;
+}
+
 /** One call of `schedule()`, or one schedule of a group. */
 export interface RegisteredSchedule extends ScheduleLogOptions, StoredRecordOptions {
   readonly job: ScheduledJob;
@@ -56,8 +63,7 @@ export interface RegisteredSchedule extends ScheduleLogOptions, StoredRecordOpti
   readonly drainTimeoutMs: number;
   readonly finishMs: number;
   readonly handover: FailureHandover | undefined;
-  /** What the schedules of a group share. */
-  readonly shared?: { date: SteadyDate; slots: Permits; takeTurn(signal: AbortSignal): Promise<void> } | undefined;
+  readonly inGroup?: GroupPlace | undefined;
   /** Outlives a leadership: if this instance is elected again first, it still knows how the run has ended. */
   open?: OpenRun | undefined;
 }
@@ -75,32 +81,28 @@ export class Scheduler {
   readonly #date: SteadyDate;
   readonly #tenure: Tenure;
   readonly #health: ScheduleHealth;
-  readonly #slot: RunSlot;
+  readonly #slot: RunSlot | undefined;
   /** Ends the current wait. */
   #wakeUp: AbortController | undefined;
   #hasHungJob = false;
 
   constructor(schedule: RegisteredSchedule, leadership: Leadership) {
-    const { name, clock, shared } = schedule;
+    const { name, clock, inGroup } = schedule;
     this.#schedule = schedule;
     this.#tenure = new Tenure(clock.nowMs());
     this.#leadership = leadership;
     this.#stored = new StoredRecord(schedule);
     this.#requests = new RunRequests(name, clock);
     this.#log = new ScheduleLog(schedule);
-    this.#date = shared?.date ?? new SteadyDate(clock, schedule);
+    this.#date = inGroup?.date ?? new SteadyDate(clock, schedule);
     this.#health = new ScheduleHealth({ name, clock, leadership, log: this.#log, state: () => this.state() });
-    this.#slot = new RunSlot(shared?.slots, clock, () => this.wake());
+    this.#slot = inGroup?.slot;
   }
 
   /** Undefined once it starts no more runs. */
   get term(): Term | undefined {
     const { term, signal, isLeader } = this.#leadership;
-    return !signal.aborted && isLeader() ? term : undefined;
-  }
-
-  get isWaitingForSlot(): boolean {
-    return this.#slot.isAwaited;
+    return !signal.aborted && !this.#schedule.inGroup?.isStopping() && isLeader() ? term : undefined;
   }
 
   state(): ScheduleState {
@@ -138,11 +140,13 @@ export class Scheduler {
       // A handover waits until the end of the last run is recorded.
       while (schedule.open === undefined ? !signal.aborted && !this.#hasHungJob : !lost.aborted) {
         await this.#advance();
+        // Not before the end is recorded: if the shard moved while the store fails, a finished run would be repeated.
+        if (schedule.open === undefined) this.#slot?.unpin();
         this.#health.show();
       }
       await this.#closeWithoutLease();
     } finally {
-      this.#slot.release();
+      this.#slot?.giveWay();
       const text = `this instance has stopped leading schedule ${schedule.name}`;
       if (!this.#requests.isEmpty) this.#requests.refuse(new GraftError('NOT_LEADER', text));
     }
@@ -160,7 +164,7 @@ export class Scheduler {
       await (open === undefined ? this.#step() : this.#closeRun(open));
     } catch (cause) {
       this.#stored.invalidate();
-      this.#slot.release();
+      this.#slot?.giveWay();
       if (!this.#stop.aborted) await this.#sleep(this.#health.noteFailure(cause), this.#stop);
     }
   }
@@ -170,7 +174,7 @@ export class Scheduler {
     const { term: token, signal } = this.#leadership;
     if (this.#stored.isOutdated) this.#stored.invalidate();
     const { text, record } = await this.#stored.read(signal);
-    // The lease has expired, and `signal` is about to abort.
+    // The lease has expired or the group is stopping, and `signal` is about to abort.
     if (this.term === undefined) return await this.#sleep(STORE_BACKOFF.firstMs, signal);
     if (text !== undefined && record === undefined) {
       const advice = 'check that the store keeps 2,048 characters, and delete the record to start afresh';
@@ -179,14 +183,14 @@ export class Scheduler {
     if (handover !== undefined && this.#isHandoverDue) return await this.#handOver(handover);
     const wallMs = this.#date.nowMs();
     const step = nextScheduleStep(record, this.#leader, wallMs);
-    if (step.kind === 'write' && step.run !== undefined && !this.#slot.tryTake(record)) {
+    if (step.kind === 'write' && step.run !== undefined && this.#slot?.tryTake(record) === false) {
       if (this.#requests.isEmpty) await this.#sleepUntilWoken(GROUP_RECHECK_MS, signal);
       else await this.#recordRequests();
       return;
     }
     // Requests are also recorded while a job runs, so a stream of them need not delay its start.
     if (step.kind === 'write') return await this.#perform(step, record);
-    this.#slot.release();
+    this.#slot?.release();
     if (step.kind === 'fenced') {
       return await this.#block(
         `its record has the token ${step.token}, and this leader only ${token}. If another cluster or pool uses ` +
@@ -202,12 +206,13 @@ export class Scheduler {
     }
     this.#health.recover();
     if (record !== undefined) await this.#idle(record, { fromMs: wallMs, untilMs: step.untilMs });
-    await this.#schedule.shared?.takeTurn(signal);
+    await this.#slot?.takeTurn();
   }
 
   get #leader(): ScheduleLeader {
     const { timetable, policy, instance } = this.#schedule;
-    return { token: this.#leadership.term, instance, timetable, policy: this.#slot.forgiving(policy), parseStored };
+    const token = this.#leadership.term;
+    return { token, instance, timetable, policy: this.#slot?.forgiving(policy) ?? policy, parseStored };
   }
 
   /** Returns when there is something new to decide. */
@@ -220,7 +225,7 @@ export class Scheduler {
       if (!this.#requests.isEmpty || this.#stored.isOutdated || this.#isHandoverDue) return;
       this.#health.show();
       const mayChange = nowMs < fromMs + REREAD_FOR_MS && mayFinishElsewhere(record);
-      const limitMs = mayChange || this.#schedule.shared === undefined ? RECHECK_MS : GROUP_RECHECK_MS;
+      const limitMs = mayChange || this.#schedule.inGroup === undefined ? RECHECK_MS : GROUP_RECHECK_MS;
       if (await this.#sleepUntilWoken(Math.min(limitMs, untilMs - nowMs), signal)) return;
       // A new pattern wakes nobody while the record is being read.
       if (mayChange && ((await this.#stored.hasChanged(signal)) || timetable !== this.#schedule.timetable)) return;
@@ -229,7 +234,7 @@ export class Scheduler {
 
   /** Waits for an operator. Stepping down would not help, since every leader finds the same record. */
   async #block(reason: string): Promise<void> {
-    this.#slot.release();
+    this.#slot?.release();
     this.#requests.refuse(this.#health.block(reason));
     this.#stored.invalidate();
     await this.#sleepUntilWoken(RECHECK_MS, this.#leadership.signal);
@@ -267,7 +272,7 @@ export class Scheduler {
     if (skipped !== undefined) this.#log.skipped(skipped);
     if (run === undefined) return;
     const end = await this.#runJob(run);
-    this.#slot.release();
+    this.#slot?.release();
     const { state, cause } = end;
     const outcome: RunOutcome = state === 'failed' ? { state, error: shortLine(publishedText(cause)) } : { state };
     const endMs = this.#date.nowMs();

@@ -3,6 +3,7 @@ import type { Term } from '../base/messages.ts';
 import { isNodeId } from '../base/names.ts';
 import { checkOptions, integerIn, invalidOption } from '../base/options.ts';
 import { type Clock, calendarMs, type Timers } from '../runtime/clock.ts';
+import { Permits } from '../runtime/concurrency.ts';
 import { untilAborted, type Waiting } from '../runtime/timeouts.ts';
 import { EXTRA_DRAIN_MS, type InternalLeadOptions } from '../runtime/work/lead-options.ts';
 import type { Leadership, Work } from '../runtime/work/leader-task.ts';
@@ -42,7 +43,6 @@ import { type RegisteredSchedule, Scheduler } from './scheduler.ts';
 /** A member's report lists all its schedules in one NATS message. */
 export const MAX_SCHEDULES = 500;
 const DEFAULT_CONCURRENCY = 10;
-const DEFAULT_GROUP_TIMEOUT_MS = 900_000;
 
 /** The node or pool that a schedule runs on. */
 export interface ScheduleOwner {
@@ -73,6 +73,7 @@ export interface GroupCall {
   readonly options: ScheduleGroupOptions;
   readonly lead: LeadShards;
   readonly trackerFor: (election: string) => TrackJob;
+  readonly pin: ScheduleGroupDeps['pin'];
 }
 
 export interface RequestOptions extends Waiting {
@@ -90,6 +91,7 @@ export class Schedules {
   readonly #registered = new Map<string, RegisteredSchedule>();
   readonly #leading = new Map<string, Scheduler>();
   readonly #groups = new Map<string, ScheduleGroup>();
+  readonly #afterCrashes = new Permits(1);
   #requests = 0;
 
   constructor(owner: ScheduleOwner) {
@@ -189,15 +191,15 @@ export class Schedules {
   }
 
   /** Settles as `lead()` does for shards. */
-  async runGroup({ group: given, job, options, lead, trackerFor }: GroupCall): Promise<void> {
+  async runGroup({ group: given, job, options, lead, trackerFor, pin }: GroupCall): Promise<void> {
     checkOptions(given, { prefix: '', names: { name: true, schedules: true } });
     const { name, schedules } = given;
     if (!isNodeId(name)) throw invalidOption("the group's name", name, "give ASCII letters, digits, '_' and '-'");
     const policy = parsePolicy(job, options, { ...SCHEDULE_OPTIONS, concurrency: integerIn(1, 10_000) });
-    const { concurrency = DEFAULT_CONCURRENCY, timeoutMs = DEFAULT_GROUP_TIMEOUT_MS, timezone } = options;
+    const { concurrency = DEFAULT_CONCURRENCY, timezone } = options;
     if (timezone !== undefined) parseCron('* * * * *', timezone);
     if ([...this.#registered.keys()].some((each) => splitName(each)[0] === name)) throw nameInUse(name);
-    const common = this.#commonOf(name, { ...policy, timeoutMs }, options);
+    const common = this.#commonOf(name, policy, options);
     const { reporter } = common;
     // A store that fails blocks all schedules at once.
     const report = (error: GraftError) => reporter.report(error, error.code === 'SCHEDULE_BLOCKED' ? name : undefined);
@@ -211,7 +213,7 @@ export class Schedules {
           report,
         },
       },
-      ...{ job, concurrency, timezone, trackerFor },
+      ...{ job, concurrency, timezone, trackerFor, pin, afterCrashes: this.#afterCrashes },
       watch: (each, onValue) => this.#watch(common.store, each, onValue),
     };
     const [group, ended] = [new ScheduleGroup(deps, schedules), new AbortController()];

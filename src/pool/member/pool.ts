@@ -354,6 +354,7 @@ export class Pool implements AsyncDisposable {
         options,
         lead,
         trackerFor: (shard) => this.#trackerFor(shard),
+        pin: (shard, isPinned) => this.#member.post({ kind: 'pin', election: parseElectionName(shard), isPinned }),
       });
     }
     const [name, pattern, job, options = {}] = args;

@@ -29,8 +29,9 @@ export function scheduleFinding(
   );
 }
 
-function overdueCause({ last, retryAtMs }: ScheduleStatus): string {
+function overdueCause({ last, retryAtMs, group }: ScheduleStatus): string {
   if (retryAtMs !== undefined) return 'since a failed run waits for its retry';
-  if (last?.state !== 'running') return 'and no run has started: see the log of its leader';
+  const advice = group === undefined ? 'see the log of its leader' : 'if runs wait for a slot, raise concurrency';
+  if (last?.state !== 'running') return `and no run has started: ${advice}`;
   return 'since an earlier run has not ended: if it hangs, restart its leader, and set timeoutMs (--run-timeout)';
 }

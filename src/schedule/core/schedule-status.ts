@@ -1,6 +1,12 @@
 // What operators see of a record, and of a group of schedules.
 import { historyOf } from './run-history.ts';
-import { type ScheduleCounts, type ScheduleRecord, type ScheduleStatus, unlessFuture } from './schedule.ts';
+import {
+  type ScheduleCounts,
+  type ScheduleRecord,
+  type ScheduleStatus,
+  type Timetable,
+  unlessFuture,
+} from './schedule.ts';
 
 const OVERDUE_MS = 60_000;
 
@@ -34,6 +40,13 @@ export function statusOf(name: string, record: ScheduleRecord, wallMs: number): 
 export function overdueMsOf({ nextMs, retryAtMs, pausedMs }: ScheduleRecord, wallMs: number): number | undefined {
   const lateMs = wallMs - Math.min(nextMs ?? wallMs, retryAtMs ?? wallMs);
   return lateMs >= OVERDUE_MS && pausedMs === undefined ? lateMs : undefined;
+}
+
+/** The same for a run that waits for a slot. That is normal, until its next time has come too. */
+export function overdueMsOfWaiting(state: ScheduleState, timetable: Timetable, wallMs: number): number | undefined {
+  const dueMs = Math.min(state.nextMs ?? wallMs, state.retryAtMs ?? wallMs);
+  const isOverdue = state.pausedMs === undefined && (timetable.next(dueMs) ?? Number.POSITIVE_INFINITY) <= wallMs;
+  return isOverdue ? wallMs - dueMs : undefined;
 }
 
 /** What the summary of a group shows beside its counts: the earliest next run, and the latest skip. */

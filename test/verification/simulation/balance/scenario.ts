@@ -6,6 +6,7 @@ import { InvariantViolation, Monitor, type Observers } from '../../../../src/tes
 import { describeCommonEvent } from '../../../../src/testing/engine/report.ts';
 import type { Scenario } from '../../../../src/testing/engine/runner.ts';
 import { derivedRng, PlanRandom } from '../../../../src/testing/random.ts';
+import { scaleOutWhileBusy } from './busy-shards.ts';
 import { type Instance, Service, type ServicePlan } from './service.ts';
 
 const STEPS = ['scaleOut', 'scaleIn', 'crash', 'rollingDeploy', 'sickInstance', 'moreShards'] as const;
@@ -21,6 +22,8 @@ interface Step {
 export interface BalancePlan extends ServicePlan {
   readonly instances: number;
   readonly schedule: readonly Step[];
+  /** Whether it ends with a group of schedules, whose runs pin their shards. */
+  readonly endsBusy?: boolean;
 }
 
 /** A generous bound for a handover: a few round trips, and a second invitation if the voters disagree. */
@@ -84,6 +87,10 @@ class BalanceWorld {
       await this.#step(kind, () => this[kind === 'outageAndCrash' ? 'crash' : kind](count));
     }
     await this.#rest(service.settleMs + this.#plan.drainMs);
+    if (this.#plan.endsBusy !== true) return;
+    this.#note('busyScaleOut');
+    const problem = await scaleOutWhileBusy(service, HANDOVER_MS);
+    if (problem !== undefined) this.#fail('balancing waits for busy shards, and no longer', problem);
   }
 
   async #rest(ms: number): Promise<void> {
@@ -257,9 +264,9 @@ export function drawOneGroup(seed: number): BalancePlan {
   };
 }
 
-/** Half of the seeds have several groups. Half of the others on JetStream end with an outage and a crash. */
+/** Half of the seeds have several groups. Half of the others on JetStream end with an outage and a crash. A third end busy. */
 function drawPlan(seed: number): BalancePlan {
-  const plan = drawOneGroup(seed);
+  const plan = { ...drawOneGroup(seed), endsBusy: seed % 3 === 2 };
   const random = new PlanRandom(derivedRng(seed, 'groups'));
   if (seed % 8 === 1) {
     const last: Step = {
@@ -282,7 +289,7 @@ function drawPlan(seed: number): BalancePlan {
 }
 
 export const BALANCE_SCENARIO: Scenario<BalancePlan, Note, { readonly nowMs: number }> = {
-  coverage: [...new Set([...STEPS, ...GROUP_STEPS, 'outageAndCrash'])].map((name) => noted(name)),
+  coverage: [...new Set([...STEPS, ...GROUP_STEPS, 'outageAndCrash', 'busyScaleOut'])].map((name) => noted(name)),
   drawPlan,
   describePlan: ({ backend, instances, shards, groups = [shards], badShards, drainMs }) =>
     `${backend}, ${instances} instances, ${groups.join('+')} shards of which ${badShards} fail, work stops in ${drainMs} ms`,

@@ -1,5 +1,6 @@
 // More seeds: npm run simulate -- --balance --seeds 1000
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { OwnGroup } from '../../../../src/pool/core/balance/own-groups.ts';
 import { runScenario } from '../../../../src/testing/engine/runner.ts';
 import { runsAll } from '../../../support/rounds.ts';
 import { BALANCE_SCENARIO, drawOneGroup } from './scenario.ts';
@@ -26,4 +27,10 @@ test('an instance that closes right after a presence notice moves only its own s
 
 test('one outage of JetStream is one lapse, although the session expires before the last read of the id', async () => {
   expect((await runScenario(BALANCE_SCENARIO, 177)).breach).toBeUndefined();
+});
+
+test('mutant: without pins, a new instance aborts running jobs', async () => {
+  using _ = vi.spyOn(OwnGroup.prototype, 'pin').mockReturnValue();
+  const { breach } = await runScenario(BALANCE_SCENARIO, 2, { keep: [] });
+  expect(JSON.stringify(breach)).toMatch(/runs were called/);
 });
