@@ -249,6 +249,7 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
       void schedules.runGroup({
         group: { name: 'digest', schedules: [{ id: 'acme', pattern }] },
         ...{ job, options: OPTIONS, trackerFor: () => async (call) => void (await call()) },
+        pin: () => undefined,
         lead: (_shards, work, options) =>
           lead((leadership) => work({ ...leadership, shard: shardOf('acme') }), options),
       });
