@@ -44,11 +44,17 @@ test('with skipMissed, a member that does not lead drops the times of a pause, a
   const { sim, seconds, until, follower } = await startPool();
   await sim.run(follower.schedules.pause('report'));
   await until(35);
-  await expect(follower.schedules.resume('report', { skipMissed: 'yes' })).rejects.toMatchObject({ code: 'INVALID_OPTION' });
+  await expect(follower.schedules.resume('report', { skipMissed: 'yes' })).rejects.toMatchObject({
+    code: 'INVALID_OPTION',
+  });
   await sim.run(follower.schedules.resume('report', { skipMissed: true }));
   await until(41);
   expect(seconds).toEqual([10, 40]);
-  expect((await sim.run(follower.schedules.runs('report')))[1]).toMatchObject({ state: 'skipped', atMs: EPOCH_MS + 20_000, reason: 'dropped' });
+  expect((await sim.run(follower.schedules.runs('report')))[1]).toMatchObject({
+    state: 'skipped',
+    atMs: EPOCH_MS + 20_000,
+    reason: 'dropped',
+  });
 });
 
 test.each([

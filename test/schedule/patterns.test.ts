@@ -65,7 +65,15 @@ test('the time zone is UTC unless one is given', () => {
 describe('the latest due run', () => {
   function latestOf(next: Timetable['next'], wallMs: number): number | undefined {
     const timetable = { pattern: 'p', timezone: 'UTC', next };
-    const record = { version: 1, token: 1, pattern: 'p', timezone: 'UTC', afterMs: 0, nextMs: next(0), last: undefined };
+    const record = {
+      version: 1,
+      token: 1,
+      pattern: 'p',
+      timezone: 'UTC',
+      afterMs: 0,
+      nextMs: next(0),
+      last: undefined,
+    };
     const policy = { isLatestOnly: true, catchUpMs: Number.POSITIVE_INFINITY, maxAttempts: 1 };
     const step = nextScheduleStep(record, { token: 1, timetable, policy }, wallMs);
     return step.kind === 'write' ? step.run?.atMs : undefined;
