@@ -1,6 +1,6 @@
 // A bucket that loses writes or is recreated, and members that remember the record of a schedule.
-import { describe, expect, test } from 'vitest';
-import { BucketScheduleStore } from '../../src/pool/member/bucket-schedule-store.ts';
+import { describe, expect, test, vi } from 'vitest';
+import { BucketScheduleStore, MAX_UNWATCHED } from '../../src/pool/member/bucket-schedule-store.ts';
 import { IDENTITY_KEY } from '../../src/pool/wire/bucket-json.ts';
 import { SimulatedClock } from '../../src/testing/clock/simulated-clock.ts';
 import { EPOCH_MS } from '../schedule/stage.ts';
@@ -22,6 +22,8 @@ class Bucket {
   readonly clock = new SimulatedClock();
   entry = MISSING;
   id = 1;
+  /** As JetStream does. */
+  marksDeletions = false;
   /** What reads return instead of the entry. */
   stale;
   #revision = 0;
@@ -38,14 +40,16 @@ class Bucket {
     [this.entry, this.#revision, this.id] = [MISSING, 0, this.id + 1];
   }
 
-  /** A member that has the schedule, and has read its record. */
-  async join(): Promise<BucketScheduleStore> {
+  /** By default, a member that has the schedule, and has read its record. */
+  async join({ isWatching = true } = {}): Promise<BucketScheduleStore> {
     let requests = 0;
     const store = new BucketScheduleStore('orders', this.clock, () => --requests);
     const identity = () => ({ revision: 1, value: Buffer.from(JSON.stringify({ id: this.id, createdMs: 0 })) });
     store.use({
+      marksDeletions: this.marksDeletions,
       read: (request, key) => {
-        const entry = key === `orders.${IDENTITY_KEY}` ? identity() : (this.stale ?? this.entry);
+        if (key !== KEY && key !== `orders.${IDENTITY_KEY}`) return;
+        const entry = key === KEY ? (this.stale ?? this.entry) : identity();
         store.receive(request, { kind: 'entry', ...entry });
       },
       write: (request, { expected, value }) => {
@@ -55,7 +59,7 @@ class Bucket {
       },
     });
     store.noteBucketId(this.id);
-    store.watch('report', () => undefined);
+    if (isWatching) store.watch('report', () => undefined);
     await this.clock.advance(1_000);
     return store;
   }
@@ -66,8 +70,8 @@ class Bucket {
   }
 }
 
-async function remembering(text = record(9, -10)) {
-  const bucket = new Bucket();
+async function remembering(text = record(9, -10), settings = {}) {
+  const bucket = Object.assign(new Bucket(), settings);
   bucket.put(record(5, -30));
   const synced = bucket.entry;
   bucket.put(text);
@@ -147,6 +151,94 @@ describe('a record that an operator deletes', () => {
     bucket.put(record(1, 0));
     await bucket.refresh(member);
     expect(bucket.text).toBe(record(1, 0));
+  });
+});
+
+describe('where a deletion leaves a marker', () => {
+  test.each([
+    ['a key that is simply missing is written back', true, record(9, -10)],
+    ['mutant: it is lost if the store does not know of markers', false, undefined],
+  ])('%s', async (_what, marksDeletions, expected) => {
+    const { bucket, member } = await remembering(record(9, -10), { marksDeletions });
+    bucket.entry = MISSING;
+    await bucket.refresh(member);
+    expect(bucket.text).toBe(expected);
+  });
+
+  test('a deleted record stays deleted when its marker is compacted', async () => {
+    const { bucket, member } = await remembering(record(9, -10), { marksDeletions: true });
+    bucket.put(undefined);
+    await bucket.refresh(member);
+    bucket.entry = MISSING;
+    await bucket.refresh(member);
+    expect(bucket.entry).toBe(MISSING);
+  });
+});
+
+describe('a member that does not have the schedule', () => {
+  const overhear = (member, count: number) => {
+    for (let at = 0; at < count; at++) member.observe(`${KEY}${at}`, Buffer.from(record(1, 0)), 1);
+  };
+
+  test.each([
+    ['writes back what a poll has delivered', true, 0, record(9, -10)],
+    ['does so after many other records', true, MAX_UNWATCHED - 1, record(9, -10)],
+    ['forgets it after too many', true, MAX_UNWATCHED, record(5, -30)],
+    ['does not trust a write that the bucket may have rejected', false, 0, record(5, -30)],
+  ])('%s', async (_what, hasRevision, others, expected) => {
+    const { bucket, synced } = await remembering();
+    const member = await bucket.join({ isWatching: false });
+    member.observe(KEY, bucket.entry.value, hasRevision ? bucket.entry.revision : undefined);
+    overhear(member, others);
+    bucket.entry = synced;
+    await bucket.refresh(member);
+    expect(bucket.text).toBe(expected);
+  });
+
+  test('is the only one to forget: a watched record outlasts any number of others', async () => {
+    const { bucket, synced, member } = await remembering();
+    overhear(member, MAX_UNWATCHED + 1);
+    bucket.entry = synced;
+    await bucket.refresh(member);
+    expect(bucket.text).toBe(record(9, -10));
+  });
+});
+
+describe("a shard's former owner", () => {
+  test.each([
+    ['as on JetStream', false],
+    ['as on PostgreSQL', true],
+  ])('restores its last write, whose response was lost too, %s', async (_how, hasRevision) => {
+    const { bucket, synced } = await remembering();
+    const owner = await bucket.join({ isWatching: false });
+    const stopWatching = owner.watch('report', () => undefined);
+    await bucket.clock.advance(1_000);
+    // Its first write has a higher token than any that it has read, and so looks like that of a successor.
+    const [last, lease] = [record(10, -5, 8), new AbortController()];
+    const losing = vi.spyOn(owner, 'receive').mockReturnValue();
+    const writing = owner.replace('report', record(9, -10), last, lease);
+    lease.abort(new Error('the lease has expired'));
+    await expect(writing).rejects.toThrow(/expired/);
+    stopWatching();
+    losing.mockRestore();
+    owner.observe(KEY, bucket.entry.value, hasRevision ? bucket.entry.revision : undefined);
+    await bucket.clock.advance(1_000);
+
+    bucket.entry = synced;
+    owner.refreshAll();
+    await bucket.clock.advance(1_000);
+    expect(bucket.text).toBe(last);
+  });
+
+  test('keeps more than the limit when a failover ends all its leases at once', async () => {
+    const { bucket, synced } = await remembering();
+    const owner = await bucket.join({ isWatching: false });
+    const names = ['report', ...Array.from({ length: MAX_UNWATCHED }, (_, at) => `t${at}`)];
+    const stops = names.map((name) => owner.watch(name, () => undefined));
+    for (const name of names) owner.observe(`orders.schedules.${name}`, bucket.entry.value, bucket.entry.revision);
+    for (const stop of stops) stop();
+    bucket.entry = synced;
+    expect(await owner.read('report', {})).toBe(record(9, -10));
   });
 });
 

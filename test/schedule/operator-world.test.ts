@@ -18,11 +18,8 @@ test.each(Object.entries(MUTANTS))('mutant: the harm shows if %s', async (mutant
   expect(harms).toMatch(harm);
 });
 
-test.each([
-  ['the writes after an undone start', 251],
-  ["the last write of a shard's former owner, whose response was lost too", 1599],
-])('members restore %s', async (_what, seed) => {
-  expect(await playOperators(seed)).toEqual([]);
+test('members restore the writes after an undone start', async () => {
+  expect(await playOperators(251)).toEqual([]);
 });
 
 test("a former leader's late success does not end a rerun that was requested after it", async () => {

@@ -43,6 +43,7 @@ export const MUTANTS = {
   'requested times are not stored': /request for .* was lost/,
   'a start leaves its request in the queue': /finished twice/,
   'lost writes are not restored': /started in a pause|finished twice/,
+  'polls are not remembered': /finished twice/,
   'a leader is not told of writes': /was lost/,
   'a lost removal is not restored': /after the removal/,
 };
@@ -74,6 +75,8 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
   const returns: { atMs: number; returnedMs: number }[] = [];
 
   // ---- the bucket
+  /** There, a poll has the revision. The other seeds are as on JetStream. */
+  const isPostgres = seed % 8 >= 4;
   const values = [{ revision: 0, text: undefined as string | undefined }];
   const stores = new Map<BucketScheduleStore, NodeClock>();
   let [revisions, isRestoring] = [0, false];
@@ -153,8 +156,8 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
           checkWrite(text);
           values.push({ revision: ++revisions, text });
           for (const [other, its] of mutant === 'a leader is not told of writes' ? [] : stores) {
-            // As on JetStream, or as on PostgreSQL, where a poll has the revision.
-            const revision = seed % 8 < 4 ? undefined : revisions;
+            if (mutant === 'polls are not remembered' && isPostgres && seed % 2 === 1 && other !== store) continue;
+            const revision = isPostgres ? revisions : undefined;
             its.setTimer(revision === undefined ? upTo(100) : 50, () =>
               other.observe(KEY, Buffer.from(text), revision),
             );
@@ -318,7 +321,8 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
       await untilConfirmed(pause.isDropped ? 'resume' : 'continue');
       pause.endedMs = now();
       // With a fifth such pause within one backlog, the operator would have to give up skipMissed.
-      while (parseScheduleRecord(values.at(-1).text)?.pauses?.length >= 4) await timePassed(world, 1_000);
+      while (isRestoring || parseScheduleRecord(values.at(-1).text)?.pauses?.length >= 4)
+        await timePassed(world, 1_000);
     }
   }
 
@@ -356,9 +360,11 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
     }
     // Sometimes nobody leads for a while.
     await world.advance(chance(0.2) ? upTo(15_000) : upTo(1_500));
-    // Of a group's members, only the shard's owner knows the record. It must outlive the loss, as the guarantees say.
-    const isKnown = seed % 2 === 0 || parseScheduleRecord(values.at(-1).text).token === lastTerm;
-    if (kind > 0.85 && isKnown) await loseWrites(2 + upTo(5), mutant !== 'lost writes are not restored');
+    // On JetStream, only the shard's owner is sure to know the record of a group. It must outlive the loss, as the guarantees say.
+    const isKnown = isPostgres || seed % 2 === 0 || parseScheduleRecord(values.at(-1).text).token === lastTerm;
+    const diesInFailover = isPostgres && kind > 0.6 && kind < 0.7;
+    if ((kind > 0.85 && isKnown) || diesInFailover)
+      await loseWrites(2 + upTo(5), mutant !== 'lost writes are not restored');
     members[upTo(2)].elect();
   }
   [isOver, isCalm] = [true, true];

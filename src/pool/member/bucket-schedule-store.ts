@@ -14,10 +14,10 @@ const RESEND_MS = 1_000;
 const REFRESH_DELAY_MS = 200;
 /** Unless the driver sends its requests in batches. */
 const READS_AT_ONCE = 32;
-/** Beyond this, a record that is not watched is forgotten. */
-const MAX_KNOWN = 200_000;
+/** A failover loses only the latest writes, so the oldest record that is not watched makes room beyond this. */
+export const MAX_UNWATCHED = 20_000;
 
-type Bucket = Pick<OpenBucket, 'read' | 'write' | 'keys' | 'longestValue'>;
+type Bucket = Pick<OpenBucket, 'read' | 'write' | 'keys' | 'longestValue' | 'marksDeletions'>;
 
 interface KnownValue {
   readonly revision: number;
@@ -30,8 +30,8 @@ interface KnownValue {
  * Keeps the records of a pool's schedules in its bucket. It shares the open bucket with the elections.
  *
  * A bucket can lose acknowledged writes, or be recreated. So every member that has a schedule remembers its newest
- * record, and any read that shows such a loss writes that record back. A record that is no longer watched is remembered until
- * a later leader writes it, since the shards of a group may move in the same failover.
+ * record, and any read that shows such a loss writes that record back. Only a shard's owner watches the records of a group, and
+ * it may die in the same failover. So members also remember those that they watched earlier, or that a poll has delivered.
  */
 export class BucketScheduleStore implements WatchedScheduleStore {
   readonly #pool: string;
@@ -40,8 +40,8 @@ export class BucketScheduleStore implements WatchedScheduleStore {
   readonly #pending = new Map<number, (reply: BucketReply) => void>();
   /** The latest value of each schedule, whose revision a write has to name. */
   readonly #known = new Map<string, KnownValue>();
-  /** The last record that this member has tried to write. */
-  readonly #sent = new Map<string, string>();
+  /** The known schedules that are not watched, the least recently written first. */
+  readonly #unwatched = new Set<string>();
   readonly #watched = new Map<string, (text: string | undefined) => void>();
   /** The schedules whose record is to be read again, unless it is known to be the observed value by then. */
   readonly #outdated = new Map<string, Uint8Array | undefined>();
@@ -76,8 +76,11 @@ export class BucketScheduleStore implements WatchedScheduleStore {
 
   watch(name: string, onValue: (text: string | undefined) => void): () => void {
     this.#watched.set(name, onValue);
+    this.#unwatched.delete(name);
     this.#readSoon(name, undefined);
-    return () => this.#watched.delete(name);
+    return () => {
+      if (this.#watched.delete(name) && this.#known.has(name)) this.#unwatched.add(name);
+    };
   }
 
   /**
@@ -85,15 +88,14 @@ export class BucketScheduleStore implements WatchedScheduleStore {
    * record was lost. The bucket may still reject any other.
    */
   observe(key: string, value: Uint8Array, revision?: number): void {
-    const name = key.startsWith(this.#keyOf('')) ? key.slice(this.#keyOf('').length) : '';
+    if (!key.startsWith(this.#keyOf(''))) return;
+    const name = key.slice(this.#keyOf('').length);
     const newest = this.#known.get(name);
-    if (newest === undefined ? !this.#watched.has(name) : newest.revision === revision) return;
+    if (newest === undefined ? revision === undefined && !this.#watched.has(name) : newest.revision === revision)
+      return;
     const stored = { revision: revision ?? 0, text: textOf(value), bucketId: this.#bucketId };
     if (revision === undefined || (newest && this.#isRolledBack(stored, newest))) this.#readSoon(name, value);
-    else {
-      this.#remember(name, stored);
-      this.#forgetIfTakenOver(name);
-    }
+    else this.#remember(name, stored);
   }
 
   /** Call this when writes may have been missed or lost. */
@@ -115,7 +117,7 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     // The poll in the same round trip may have shown a later write.
     if (newest !== undefined && newest !== before && newest.revision > revision) return newest.text;
     if (newest?.text !== undefined) {
-      const isLost = revision === 0 ? await this.#isRecreated(newest, waiting) : this.#isRolledBack(stored, newest);
+      const isLost = revision === 0 ? await this.#isKeyLost(newest, waiting) : this.#isRolledBack(stored, newest);
       if (isLost) {
         // This is rejected if the read was stale, or another member was quicker. The leader's next write finds out.
         await this.#write(name, revision, newest.text, waiting);
@@ -140,7 +142,6 @@ export class BucketScheduleStore implements WatchedScheduleStore {
   async replace(name: string, expected: string | undefined, record: string, waiting: Waiting): Promise<boolean> {
     const known = this.#known.get(name);
     if (known === undefined || known.text !== expected) return false;
-    this.#sent.set(name, record);
     return await this.#write(name, known.revision, record, waiting);
   }
 
@@ -161,31 +162,28 @@ export class BucketScheduleStore implements WatchedScheduleStore {
         if (!this.#outdated.delete(name) || (observed !== undefined && observed === known)) return;
         // A request is repeated until it is answered, or the pool closes.
         await this.read(name, { signal }).catch(() => undefined);
-        this.#forgetIfTakenOver(name);
       });
     }
     this.#isRefreshing = false;
   }
 
   #remember(name: string, value: KnownValue): void {
+    const before = this.#known.get(name);
     this.#known.set(name, value);
     this.#watched.get(name)?.(value.text);
-    if (this.#known.size <= MAX_KNOWN) return;
-    this.#forget(this.#known.keys().find((each) => !this.#watched.has(each)) ?? '');
+    // A failover ends all leases at once. Reading and restoring their records must not displace any.
+    if (before !== undefined && before.text === value.text) return;
+    this.#unwatched.delete(name);
+    if (!this.#watched.has(name)) this.#unwatched.add(name);
+    if (this.#unwatched.size <= MAX_UNWATCHED) return;
+    const [oldest = ''] = this.#unwatched;
+    this.#unwatched.delete(oldest);
+    this.#known.delete(oldest);
   }
 
-  #forgetIfTakenOver(name: string): void {
-    if (this.#watched.has(name)) return;
-    if (tokenOf(this.#known.get(name)?.text) > tokenOf(this.#sent.get(name))) this.#forget(name);
-  }
-
-  #forget(name: string): void {
-    this.#known.delete(name);
-    this.#sent.delete(name);
-  }
-
-  /** A key that is missing from the same bucket was deleted. The id is read now, since the rules notice a new one later. */
-  async #isRecreated({ bucketId }: KnownValue, waiting: Waiting): Promise<boolean> {
+  /** Without markers, a key that is missing from the same bucket was deleted. The id is read now, since the rules notice a new one later. */
+  async #isKeyLost({ bucketId }: KnownValue, waiting: Waiting): Promise<boolean> {
+    if (this.#bucket?.marksDeletions) return true;
     const { value } = await this.#readKey(`${this.#pool}.${IDENTITY_KEY}`, waiting);
     return decodeIdentity(value, '')?.id !== bucketId;
   }
@@ -242,8 +240,4 @@ export class BucketScheduleStore implements WatchedScheduleStore {
 
 function textOf(value: Uint8Array | undefined): string | undefined {
   return value && new TextDecoder().decode(value);
-}
-
-function tokenOf(text = ''): number {
-  return parseScheduleRecord(text)?.token ?? 0;
 }

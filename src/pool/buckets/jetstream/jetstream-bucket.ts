@@ -28,6 +28,8 @@ export class JetstreamBucket implements OpenBucket {
   readonly channel: NatsChannel;
   readonly subjects: BucketSubjects;
   readonly apiPrefix: string;
+  /** nats-server 2.9 erases a key without a marker when a full account refuses its next value. */
+  readonly marksDeletions = true;
   /** False if the servers would reject a write with `keepSeconds`. They keep every key then. */
   allowsExpiry = false;
   longestValue: number | undefined;

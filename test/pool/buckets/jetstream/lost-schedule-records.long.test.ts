@@ -53,17 +53,37 @@ test.concurrent.each(['an older copy of its store', 'an empty store'])(
   },
 );
 
-test.concurrent('a record that is deleted starts afresh', { timeout: 120_000 }, async () => {
+test.concurrent.each(['delete', 'purge'])(
+  'a record starts afresh after a %s of its key',
+  { timeout: 120_000 },
+  async (how) => {
+    await using stage = await startPool();
+    const connection = await connect({ servers: stage.server.url });
+    try {
+      const bucket = await connection.jetstream().views.kv(DEFAULT_BUCKET, { bindOnly: true });
+      const version = async () => (await bucket.get('orders.schedules.report')).json().version;
+      await stage.afterRuns(2);
+      const before = await version();
+      await bucket[how]('orders.schedules.report');
+      await stage.afterRuns(1);
+      expect(await version()).toBeLessThan(before);
+    } finally {
+      await connection.close();
+    }
+  },
+);
+
+test.concurrent('a record that vanishes without a marker, as in a full account, is written back', {
+  timeout: 120_000,
+}, async () => {
   await using stage = await startPool();
   const connection = await connect({ servers: stage.server.url });
   try {
-    const bucket = await connection.jetstream().views.kv(DEFAULT_BUCKET, { bindOnly: true });
-    const version = async () => (await bucket.get('orders.schedules.report')).json().version;
+    const { streams } = await connection.jetstreamManager();
+    await streams.purge(`KV_${DEFAULT_BUCKET}`, { filter: `$KV.${DEFAULT_BUCKET}.orders.schedules.report` });
     await stage.afterRuns(2);
-    const before = await version();
-    await bucket.delete('orders.schedules.report');
-    await stage.afterRuns(1);
-    expect(await version()).toBeLessThan(before);
+    expect(await stage.pools[0].schedules.runs('report')).toHaveLength(stage.runs.length);
+    expect(stage.runs.map((run) => run - stage.runs[0])).toEqual([...stage.runs.keys()]);
   } finally {
     await connection.close();
   }
