@@ -1,19 +1,22 @@
 // Serves requests from the records themselves, when no leader does. Every write is a compare-and-set, so a leader that
 // appears meanwhile cannot start a run without seeing it.
 import { causeText, GraftError } from '../base/errors.ts';
-import { isClusterName } from '../base/names.ts';
 import { type Clock, calendarMs } from '../runtime/clock.ts';
-import { forEachAtOnce } from '../runtime/concurrency.ts';
+import type { Waiting } from '../runtime/timeouts.ts';
 import { parseScheduleRecord } from './core/record-json.ts';
 import { isPauseCommand, refusalError, removedRecord, withPauseRequests } from './core/request-rules.ts';
 import { isRemoved, type ScheduleStatus } from './core/schedule.ts';
 import { byScheduleName, statusOf } from './core/schedule-status.ts';
 import type { TriggerOutcome } from './core/trigger.ts';
 import type { ScheduleStore, WatchedScheduleStore } from './options.ts';
-import { nearestSchedule, type TriggerCall, unconfirmedTrigger, unknownSchedule } from './remote-trigger.ts';
+import {
+  NAMES_FOR_ADVICE,
+  nearestSchedule,
+  type TriggerCall,
+  unconfirmedTrigger,
+  unknownSchedule,
+} from './remote-trigger.ts';
 import { StoredRecord, withStoreTimeout } from './stored-record.ts';
-
-const READS_AT_ONCE = 100;
 
 export interface DirectAccess {
   /** A pool's bucket, if it has one. */
@@ -40,10 +43,12 @@ export async function withoutLeader(
   if (command === 'remove' && store === undefined) throw storeNeeded(schedule);
   const known = access.names();
   if (known.includes(schedule)) throw error;
-  const stored = bucket === undefined ? [] : await storedNames(bucket, clock, signal);
-  const names = [...new Set([...known, ...stored])].filter((name) => name !== schedule);
   const needsLeader = !mayBypass(command, error);
-  if (needsLeader && stored.includes(schedule)) throw error;
+  const peek = async (waiting: Waiting) => await bucket?.peek(schedule, waiting);
+  if (needsLeader && (await withStoreTimeout(clock, signal, peek)) !== undefined) throw error;
+  const stored: string[] = [];
+  await bucket?.scan((name) => stored.push(name) < NAMES_FOR_ADVICE, { signal });
+  const names = [...new Set([...known, ...stored])].filter((name) => name !== schedule);
   // An instance that is restarting may have a schedule that is unknown here, with a store of its own.
   const isCertain = access.isComplete || command === 'remove' || (stored.length > 0 && !needsLeader);
   throw isCertain || nearestSchedule(schedule, names) !== undefined ? unknownSchedule(schedule, names) : error;
@@ -64,13 +69,12 @@ export async function listSchedules(
   { clock, signal }: Pick<TriggerCall, 'clock' | 'signal'>,
 ): Promise<readonly ScheduleStatus[]> {
   const listed = new Map<string, ScheduleStatus>();
-  if (bucket !== undefined) {
-    await forEachAtOnce(await storedNames(bucket, clock, signal), READS_AT_ONCE, async (name) => {
-      const text = await withStoreTimeout(clock, signal, (waiting) => bucket.peek(name, waiting));
-      const status = storedStatus(name, text, clock);
-      if (status !== undefined) listed.set(name, status);
-    });
-  }
+  const visit = (name: string, text: string): boolean => {
+    const status = storedStatus(name, text, clock);
+    if (status !== undefined) listed.set(name, status);
+    return true;
+  };
+  await bucket?.scan(visit, { signal });
   for (const report of reports) {
     const stored = report.runs === undefined ? listed.get(report.name) : undefined;
     listed.set(report.name, { ...report, ...stored, problem: report.problem ?? stored?.problem });
@@ -123,12 +127,4 @@ function storedStatus(name: string, text: string | undefined, clock: Clock): Sch
   if (record === undefined)
     return { name, pattern: '', timezone: '', problem: `the record of schedule ${name} is unreadable` };
   return isRemoved(record) ? undefined : statusOf(name, record, calendarMs(clock));
-}
-
-async function storedNames(
-  bucket: WatchedScheduleStore,
-  clock: Clock,
-  signal: AbortSignal,
-): Promise<readonly string[]> {
-  return (await withStoreTimeout(clock, signal, (waiting) => bucket.names(waiting))).filter(isClusterName);
 }

@@ -76,8 +76,8 @@ export interface WatchedScheduleStore extends SizedScheduleStore {
    * @returns a function that stops watching.
    */
   watch(name: string, onValue: (text: string | undefined) => void): () => void;
-  /** The names of all records. */
-  names(waiting: Waiting): Promise<readonly string[]>;
+  /** Reads all records, until `visit` returns false. It does not remember them. Rejects with `NO_ANSWER` rather than omit one. */
+  scan(visit: (name: string, text: string) => boolean, waiting: Waiting): Promise<void>;
   /** Reads a record, and does not remember it. */
   peek(name: string, waiting: Waiting): Promise<string | undefined>;
 }

@@ -17,6 +17,8 @@ const RETRY_MS = 200;
 const MAX_NAMED = 10;
 /** Comparing a name with more others would block the event loop. */
 const MAX_COMPARED = 500;
+/** More names would not improve the advice for an unknown one. They may include that one itself. */
+export const NAMES_FOR_ADVICE: number = MAX_COMPARED + 2;
 /** The errors after which nothing was recorded. */
 const REFUSALS = [
   'INVALID_OPTION',

@@ -143,7 +143,7 @@ export async function playOperators(seed: number, mutant?: keyof typeof MUTANTS)
       });
     };
     store.use({
-      keys: async () => [NAME],
+      scan: async () => true,
       read: (request) =>
         send(request, () => {
           const { revision, text } = values.at(-1);

@@ -1,4 +1,5 @@
 import { forEachAtOnce } from '../../runtime/concurrency.ts';
+import { untilAborted } from '../../runtime/timeouts.ts';
 import type { ObservedBucket } from '../buckets/bucket-driver.ts';
 import { type ElectionName, isElectionName, type PoolName, type Session } from '../core/ids.ts';
 import { ORPHANED_FOR_MS } from '../core/orphans.ts';
@@ -41,7 +42,7 @@ export class BucketOrphans {
     signal: AbortSignal,
   ): Promise<readonly UnreleasedElection[] | undefined> {
     const prefix = `${this.#pool}.${electionKey('' as ElectionName)}`;
-    const names = await this.#bucket.keys(prefix);
+    const names = await untilAborted(this.#bucket.keys(prefix), signal);
     if (names === undefined) return undefined;
     const unused = names
       .filter(isElectionName)

@@ -1,7 +1,8 @@
 import { GraftError } from '../../base/errors.ts';
+import { isClusterName } from '../../base/names.ts';
 import { type Clock, calendarMs } from '../../runtime/clock.ts';
 import { forEachAtOnce } from '../../runtime/concurrency.ts';
-import { onAbort, sleepUnlessAborted, type Waiting } from '../../runtime/timeouts.ts';
+import { onAbort, sleepUnlessAborted, untilAborted, type Waiting } from '../../runtime/timeouts.ts';
 import { MAX_RECORD_LENGTH, parseScheduleRecord } from '../../schedule/core/record-json.ts';
 import { isRolledBack } from '../../schedule/core/schedule-rules.ts';
 import { MAX_BYTES, type WatchedScheduleStore } from '../../schedule/options.ts';
@@ -17,7 +18,7 @@ const READS_AT_ONCE = 32;
 /** A failover loses only the latest writes, so the oldest record that is not watched makes room beyond this. */
 export const MAX_UNWATCHED = 20_000;
 
-type Bucket = Pick<OpenBucket, 'read' | 'write' | 'keys' | 'longestValue' | 'marksDeletions'>;
+type Bucket = Pick<OpenBucket, 'read' | 'write' | 'scan' | 'longestValue' | 'marksDeletions'>;
 
 interface KnownValue {
   readonly revision: number;
@@ -132,11 +133,12 @@ export class BucketScheduleStore implements WatchedScheduleStore {
     return textOf((await this.#readKey(this.#keyOf(name), waiting)).value);
   }
 
-  async names(): Promise<readonly string[]> {
-    const names = await this.#bucket?.keys(this.#keyOf(''));
-    if (names === undefined)
-      throw new GraftError('NO_ANSWER', 'the records of the schedules were not listed: try again');
-    return names;
+  async scan(visit: (name: string, text: string) => boolean, { signal }: Waiting): Promise<void> {
+    const scanning = this.#bucket?.scan(this.#keyOf(''), (name, value) => {
+      return !signal?.aborted && (value === undefined || !isClusterName(name) || visit(name, textOf(value) ?? ''));
+    });
+    if (scanning !== undefined && (await untilAborted(scanning, signal))) return;
+    throw new GraftError('NO_ANSWER', 'the records of the schedules were not listed: try again');
   }
 
   async replace(name: string, expected: string | undefined, record: string, waiting: Waiting): Promise<boolean> {

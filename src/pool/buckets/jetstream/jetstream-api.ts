@@ -64,6 +64,11 @@ export function parseJetstreamResponse(payload: Uint8Array): JetstreamResponse {
   }
 }
 
+/** A deleted key has an empty message in its place. */
+export function valueOfMessage({ data }: JsonObject): Uint8Array | undefined {
+  return typeof data === 'string' && data !== '' ? Buffer.from(data, 'base64') : undefined;
+}
+
 export function isWithoutJetstream(response: JetstreamResponse | undefined): boolean {
   const { noResponders, notEnabledForAccount, notEnabled } = JETSTREAM_ERROR;
   const codes: readonly number[] = [noResponders, notEnabledForAccount, notEnabled];

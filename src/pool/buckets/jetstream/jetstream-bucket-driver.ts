@@ -6,6 +6,7 @@ import { BucketSetup } from './bucket-setup.ts';
 import { DEFAULT_API_PREFIX } from './jetstream-api.ts';
 import { JetstreamBucket } from './jetstream-bucket.ts';
 import { JETSTREAM_WORDS } from './jetstream-words.ts';
+import { StreamScan } from './stream-scan.ts';
 import { readBucketServers } from './stream-settings.ts';
 
 /** Opens JetStream buckets, all over one connection. It never closes a connection that the caller passed in. */
@@ -45,7 +46,8 @@ export class JetstreamBucketDriver implements ObservableBucketDriver {
       tell: (ear, payload) => bucket.tell(ear, payload),
       read: (request, key) => bucket.read(request, key),
       write: (request, write) => bucket.write(request, write),
-      keys: (prefix) => bucket.keys(prefix),
+      scan: (prefix, visit) => bucket.scan(prefix, visit),
+      keys: (prefix) => new StreamScan(bucket, prefix).keys(),
       get: (key) => bucket.get(key),
       describe: async () => {
         const response = await bucket.request(bucket.subjects.info, {});

@@ -5,7 +5,14 @@ import { TimeLimit } from '../../../runtime/timeouts.ts';
 import { Reassembler, toFragments } from '../../../transport/fragments.ts';
 import { type ChannelTimeouts, NatsChannel, type SubjectListener } from '../../../transport/nats/nats-channel.ts';
 import type { NatsLink } from '../../../transport/nats/nats-link.ts';
-import type { BucketContext, BucketReply, BucketWrite, ObservedBucket, OpenBucket } from '../bucket-driver.ts';
+import type {
+  BucketContext,
+  BucketReply,
+  BucketWrite,
+  KeyVisitor,
+  ObservedBucket,
+  OpenBucket,
+} from '../bucket-driver.ts';
 import {
   BucketSubjects,
   DEFAULT_API_PREFIX,
@@ -13,7 +20,9 @@ import {
   JETSTREAM_ERROR,
   type JetstreamResponse,
   parseJetstreamResponse,
+  valueOfMessage,
 } from './jetstream-api.ts';
+import { StreamScan } from './stream-scan.ts';
 
 const REQUEST_TIMEOUT_MS = 1_000;
 
@@ -83,15 +92,12 @@ export class JetstreamBucket implements OpenBucket {
   }
 
   /** Calls the JetStream API. Resolves with `undefined` after a timeout. */
-  request(subject: string, body: object): Promise<JetstreamResponse | undefined> {
-    return this.#awaitResponse((token) => this.#sendRequest(token, subject, body));
+  request(subject: string, body: object, timeoutMs?: number): Promise<JetstreamResponse | undefined> {
+    return this.#awaitResponse((token) => this.#sendRequest(token, subject, body), timeoutMs);
   }
 
-  async keys(prefix: string): Promise<readonly string[] | undefined> {
-    const start = this.subjects.keys + prefix;
-    const response = await this.request(this.subjects.info, { subjects_filter: `${start}>` });
-    if (response?.kind !== 'ok') return undefined;
-    return Object.keys(fieldsOf(fieldsOf(response.body['state'])['subjects'])).map((each) => each.slice(start.length));
+  scan(prefix: string, visit: KeyVisitor): Promise<boolean> {
+    return new StreamScan(this, prefix).scan(visit);
   }
 
   /** See {@link ObservedBucket.get}. */
@@ -143,7 +149,10 @@ export class JetstreamBucket implements OpenBucket {
     return [info, create, read].find((own) => own === subject);
   }
 
-  async #awaitResponse(send: (token: string) => void): Promise<JetstreamResponse | undefined> {
+  async #awaitResponse(
+    send: (token: string) => void,
+    timeoutMs = REQUEST_TIMEOUT_MS,
+  ): Promise<JetstreamResponse | undefined> {
     if (!this.channel.isOpen) return undefined;
     this.#requests += 1;
     const token = `q${this.#requests}`;
@@ -153,7 +162,7 @@ export class JetstreamBucket implements OpenBucket {
         this.#pending.delete(token);
         resolve(response);
       };
-      const timer = new TimeLimit(REQUEST_TIMEOUT_MS, settle);
+      const timer = new TimeLimit(timeoutMs, settle);
       this.#pending.set(token, settle);
       send(token);
     });
@@ -206,10 +215,7 @@ function readEntry(response: JetstreamResponse): BucketReply | undefined {
   }
   const { message } = response.body;
   if (!isRecord(message) || typeof message['seq'] !== 'number') return undefined;
-  const { seq: revision, data } = message;
-  // A deleted key has an empty message in its place.
-  const value = typeof data === 'string' && data !== '' ? Buffer.from(data, 'base64') : undefined;
-  return { kind: 'entry', revision, value };
+  return { kind: 'entry', revision: message['seq'], value: valueOfMessage(message) };
 }
 
 function readConfirmation(response: JetstreamResponse): BucketReply | undefined {

@@ -65,7 +65,11 @@ export class PostgresBucketDriver implements ObservableBucketDriver {
       tell: (ear, payload) => bucket.tell(ear, payload),
       read: (request, key) => bucket.read(request, key),
       write: (request, write) => bucket.write(request, write),
-      keys: (prefix) => bucket.keys(prefix),
+      scan: (prefix, visit) => bucket.scan(prefix, visit),
+      keys: async (prefix) => {
+        const keys: string[] = [];
+        return (await bucket.scan(prefix, (key) => keys.push(key) > 0)) ? keys : undefined;
+      },
       get: async (key) => {
         const result = await bucket.query(tables.read([key]));
         const { value, written_ms = 0 } = result?.rows[0] ?? {};

@@ -73,3 +73,20 @@ describe.each(CLIENTS)('over a connection of $name', ({ connect }) => {
     expect(bucket.errors).toEqual([]);
   });
 });
+
+test('keys are listed in responses below max_payload, above which a leaf node would disconnect', async () => {
+  await using small = await JetstreamCluster.start(1, 'max_payload: 4096');
+  const connection = await CLIENTS[0].connect({ servers: small.urls });
+  onTestFinished(() => connection.close());
+  const [bucket, sizes, found] = [await open(connection), [] as number[], [] as string[]];
+  const names = Array.from({ length: 200 }, (_, at) => `t${at}`.padEnd(64, 'x'));
+  for (const [at, name] of names.entries()) {
+    bucket.write(at, { key: `orders.schedules.${name}`, expected: 0, value: Buffer.from(name) });
+  }
+  await vi.waitUntil(() => bucket.replies.size === names.length, LIMIT);
+  connection.subscribe('graft-pool.orders.answer.>', { callback: (_error, { data }) => sizes.push(data.length) });
+  expect(await bucket.scan('orders.schedules.', (key, value) => found.push(`${key} ${value}`) > 0)).toBe(true);
+  expect(found.sort()).toEqual(names.map((name) => `${name} ${name}`).sort());
+  expect(sizes.length).toBeGreaterThan(0);
+  expect(Math.max(...sizes)).toBeLessThan(4_096);
+});

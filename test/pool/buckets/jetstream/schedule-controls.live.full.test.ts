@@ -39,6 +39,15 @@ describe.each(BUCKET_BACKENDS)('on %s', (backend) => {
     ]);
   });
 
+  test('more records than fit into a page are listed, without those of a pool with a similar name', async () => {
+    const [pool] = await Promise.all([join('many'), withTenant('many-more')]);
+    const ids = Array.from({ length: 600 }, (_, at) => `t${at}`).sort();
+    void pool.schedule({ name: 'digest', schedules: ids.map((id) => ({ id, pattern: '0 0 29 2 *' })) }, vi.fn());
+    const admin = await join('many');
+    const names = async () => (await admin.schedules.list()).map(({ name }) => name).sort();
+    await vi.waitFor(async () => expect(await names()).toEqual(ids.map((id) => `digest.${id}`)), 30_000);
+  });
+
   test('the tenant of a drained member is not removed', async () => {
     await (await withTenant('drained')).drain();
     const words = ['schedules', 'remove', 'digest.acme', '--pool', 'drained', '--timeout', '1s'];
