@@ -89,8 +89,11 @@ export class ScheduleGroup {
     return this.#list.has(id);
   }
 
-  names(): readonly string[] {
-    return this.#list.ids().map((id) => this.#list.nameOf(id));
+  names(limit: number): readonly string[] {
+    return this.#list
+      .ids()
+      .slice(0, limit)
+      .map((id) => this.#list.nameOf(id));
   }
 
   /** Undefined unless this instance runs it. @throws GraftError why it cannot. */

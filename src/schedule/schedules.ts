@@ -35,7 +35,7 @@ import {
   timeToStopMs,
   type WatchedScheduleStore,
 } from './options.ts';
-import { statusOutcome, unknownSchedule } from './remote-trigger.ts';
+import { NAMES_FOR_ADVICE, statusOutcome, unknownSchedule } from './remote-trigger.ts';
 import { ScheduleGroup, type ScheduleGroupDeps } from './schedule-group.ts';
 import { ScheduleLog, type ScheduleReporter } from './schedule-log.ts';
 import { type RegisteredSchedule, Scheduler } from './scheduler.ts';
@@ -118,8 +118,9 @@ export class Schedules {
     return this.#registered.has(name) || this.#groups.get(group)?.has(id) === true;
   }
 
-  names(): readonly string[] {
-    return [...this.#registered.keys(), ...[...this.#groups.values()].flatMap((group) => group.names())];
+  /** @param limit for each group. */
+  names(limit: number = Number.POSITIVE_INFINITY): readonly string[] {
+    return [...this.#registered.keys(), ...[...this.#groups.values()].flatMap((group) => group.names(limit))];
   }
 
   /** The election whose leader runs one of this instance's schedules. */
@@ -140,7 +141,7 @@ export class Schedules {
    */
   async trigger(name: string, { id, term, command: text, signal }: RequestOptions = {}): Promise<Date> {
     signal?.throwIfAborted();
-    if (!this.has(name)) throw unknownSchedule(name, this.names());
+    if (!this.has(name)) throw unknownSchedule(name, this.names(NAMES_FOR_ADVICE));
     const [group, tenant] = splitName(name);
     const scheduler = this.#leading.get(name) ?? this.#groups.get(group)?.schedulerOf(tenant);
     const ownTerm = scheduler?.term;
@@ -156,8 +157,9 @@ export class Schedules {
 
   /** Like {@link trigger}, but also returns the status of the schedule, and takes the command `status`. */
   async serve(name: string, options: RequestOptions): Promise<TriggerOutcome> {
-    if (options.command === 'status')
-      return statusOutcome(name, this.has(name) ? [this.statusOf(name)] : [], () => this.names());
+    // Every removal from a group asks for a name that is gone. The caller looks for a similar one if it finds no record either.
+    const names = () => (this.#groups.has(splitName(name)[0]) ? [] : this.names(NAMES_FOR_ADVICE));
+    if (options.command === 'status') return statusOutcome(name, this.has(name) ? [this.statusOf(name)] : [], names);
     const scheduledAtMs = (await this.trigger(name, options)).getTime();
     return { scheduledAtMs, status: JSON.stringify(this.statusOf(name)) };
   }

@@ -1,6 +1,7 @@
 // `schedules` of a pool on voters and of a replica, in simulated time.
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { mapScheduleStore } from '../../src/replica/index.ts';
+import { Schedules } from '../../src/schedule/schedules.ts';
 import { SimulatedMaps } from '../map/simulated-maps.ts';
 import { PoolSim } from '../pool/pool-sim.ts';
 import { EPOCH_MS, every, MemoryStores, secondOf } from './stage.ts';
@@ -98,6 +99,35 @@ test('a schedule is removed only once nobody has it, and then begins afresh, als
   await until(61);
   expect(seconds).toEqual([10, 60]);
   expect(await sim.run(admin.schedules.runs('report'))).toHaveLength(1);
+});
+
+test.each([
+  ['hands it over', (worker) => worker.stepDown('report')],
+  ['is drained', (worker) => worker.drain()],
+])('a schedule is not removed while its only member %s', async (_what, leave) => {
+  const [sim, store] = [new PoolSim(), new MemoryStores()];
+  await sim.startVoters();
+  const [{ pool: worker }, { pool: admin }] = [await sim.join('worker'), await sim.join('admin')];
+  void worker.schedule('report', every(10), () => undefined, { store });
+  await sim.clock.advance(15_000);
+  await sim.run(admin.schedules.pause('report'));
+  await sim.run(leave(worker));
+  await expect(sim.run(admin.schedules.remove('report', { store }))).rejects.toThrow(/still has it/);
+  expect(await store.read('report')).toContain('pausedMs');
+});
+
+test('a similar name is looked for only if a removal fails, since many removals would block the owner', async () => {
+  const [sim, store, compared] = [new PoolSim(), new MemoryStores(), vi.spyOn(Schedules.prototype, 'names')];
+  onTestFinished(() => compared.mockRestore());
+  await sim.startVoters();
+  const [{ pool }, tenant] = [await sim.join('a'), (id: string) => ({ id, pattern: '@daily' })];
+  void pool.schedule({ name: 'digest', schedules: ['acme', 'globex'].map(tenant) }, () => undefined, { store });
+  await sim.clock.advance(15_000);
+  pool.setSchedules('digest', [tenant('globex')]);
+  await sim.run(pool.schedules.remove('digest.acme', { store }));
+  expect(compared).not.toHaveBeenCalled();
+  await expect(sim.run(pool.schedules.remove('digest.golbex', { store }))).rejects.toThrow(/mean digest.globex\?/);
+  await expect(sim.run(pool.schedules.runs('digest.golbex'))).rejects.toThrow(/mean digest.globex\?/);
 });
 
 test('the leader of a replica has the same calls and the event, and a follower says who leads', async () => {

@@ -1,11 +1,10 @@
-import { GraftError } from '../../base/errors.ts';
 import { systemClock } from '../../runtime/clock.ts';
 import type { ListedSchedules } from '../../schedule/core/schedule-json.ts';
 import type { TriggerOutcome } from '../../schedule/core/trigger.ts';
-import { listSchedules, withoutLeader } from '../../schedule/direct-access.ts';
-import { electionsOf } from '../../schedule/group-list.ts';
-import { stillScheduled, type TriggerCall, triggerOnLeader } from '../../schedule/remote-trigger.ts';
-import { isElectionName, type PoolName } from '../core/ids.ts';
+import { listSchedules } from '../../schedule/direct-access.ts';
+import type { TriggerCall } from '../../schedule/remote-trigger.ts';
+import type { PoolName } from '../core/ids.ts';
+import { type PoolRoute, routeInPool } from '../schedule-router.ts';
 import { type TriggerAddressee, TriggerSender } from '../trigger-sender.ts';
 import type { PoolClient } from './pool-client.ts';
 import type { PoolOverview } from './pool-overview.ts';
@@ -14,40 +13,37 @@ const QUERY_TIMEOUT_MS = 1_000;
 
 /** Does what `Pool.trigger` and `Pool.schedules` do, from outside the pool. */
 export async function triggerInPool(client: PoolClient, pool: PoolName, call: TriggerCall): Promise<TriggerOutcome> {
-  const { schedule, command, signal } = call;
+  const { schedule, signal } = call;
   const query = { timeoutMs: Math.min(call.timeoutMs, QUERY_TIMEOUT_MS), signal };
   const sender = new TriggerSender(client, call);
   client.onTriggerResponse = (response) => sender.receive(response);
   let hasSeenElection = false;
   let overview: PoolOverview | undefined;
+  const find = (name: string) => overview?.elections.find(({ election }) => election === name);
   const names = (): string[] => (overview?.schedules ?? []).filter(({ counts }) => !counts).map(({ name }) => name);
-  const findLeader = async (): Promise<TriggerAddressee> => {
-    for (const election of electionsOf(schedule).filter(isElectionName)) {
+  const route: PoolRoute<TriggerAddressee> = {
+    ifLeaderless: ` in pool ${pool}: see graft status`,
+    async leaderOf(election) {
+      // A query for the shard could take another second.
+      if (election !== schedule && (find(schedule) !== undefined || overview?.memberCount === 0)) return undefined;
       overview = await client.overview(pool, query, election);
-      const found = overview.elections.find((each) => each.election === election);
-      hasSeenElection ||= found !== undefined;
-      if (found?.leader !== undefined && found.session !== undefined) {
-        return { member: found.leader, session: found.session, term: found.term };
-      }
-      if (found !== undefined || overview.memberCount === 0) break;
-    }
-    throw new GraftError('NO_LEADER', `nobody leads schedule ${schedule} in pool ${pool}: see graft status`);
+      const { leader: member, session, term } = find(election) ?? {};
+      hasSeenElection ||= term !== undefined;
+      return member === undefined || session === undefined || term === undefined
+        ? undefined
+        : { member, session, term };
+    },
+    send: (leader, request) => sender.send(leader, request),
+    refusal: () => client.refusal,
+    overview: async () => overview ?? (await client.overview(pool, query)),
+    access: () => ({
+      bucket: client.records,
+      names: () => (hasSeenElection ? [schedule] : names()),
+      // The overview has all schedules, except those of a drained member, which has left its elections.
+      isComplete: Boolean(overview?.memberCount) && !overview?.members.some(({ isDraining }) => isDraining),
+    }),
   };
-  const bypass = async (error: GraftError): Promise<TriggerOutcome> => {
-    // The overview has all schedules, except those of a drained member, which has left its elections.
-    const hasDrained = overview?.members.some(({ isDraining }) => isDraining) === true;
-    const isWanted = hasSeenElection || names().includes(schedule);
-    if (command === 'remove' && error.code === 'NO_LEADER' && isWanted) throw stillScheduled(schedule);
-    const isComplete = Boolean(overview?.memberCount) && !hasDrained;
-    const access = { bucket: client.records, names: () => (hasSeenElection ? [schedule] : names()), isComplete };
-    return await withoutLeader(access, call, error).catch((failure: unknown) => {
-      throw client.refusal ?? failure;
-    });
-  };
-  return await triggerOnLeader(
-    { findLeader, send: (leader, request) => sender.send(leader, request), withoutLeader: bypass },
-    call,
-  );
+  return await routeInPool(route, call);
 }
 
 /** Does what `Pool.schedules.list` does. */

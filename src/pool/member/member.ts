@@ -9,6 +9,7 @@ import { type Deadline, StepLoop } from '../../runtime/step-loop.ts';
 import { within } from '../../runtime/timeouts.ts';
 import type { ScheduleStatus } from '../../schedule/core/schedule.ts';
 import type { WatchedScheduleStore } from '../../schedule/options.ts';
+import type { PoolOverview } from '../client/pool-overview.ts';
 import type { ElectionName, Session } from '../core/ids.ts';
 import type { BucketMessage, FromBucket } from '../core/jetstream/bucket-member-io.ts';
 import type {
@@ -87,6 +88,8 @@ export interface PoolBackend<Event, Message> extends TriggerLink {
   removeGroup?(group: ElectionName): void;
   /** Creates the source for `leaderOf`. Called at most once, after {@link open}. */
   createLeaderSource(timers: Timers): LeaderSource;
+  /** Queries what the running members take part in. Rejects with `NO_ANSWER` if reports may have been lost. */
+  overview(timers: Timers): Promise<PoolOverview>;
   send(message: Message): void;
   /** Returns a test for whether others can take over everything released so far; `undefined` if they already can. */
   watchReleases(): (() => boolean) | undefined;
@@ -190,6 +193,10 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
 
   status(): MemberStatus {
     return this.#backend.rules.status(this.#now());
+  }
+
+  overview(): Promise<PoolOverview> {
+    return this.#backend.overview(this.timers);
   }
 
   post(input: MemberCall | Event): void {

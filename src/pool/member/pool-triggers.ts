@@ -1,24 +1,23 @@
 import { causeText, GraftError } from '../../base/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { forEachAtOnce } from '../../runtime/concurrency.ts';
-import { ChildSignal, nextTurn, untilAborted, type Waiting } from '../../runtime/timeouts.ts';
+import { ChildSignal, nextTurn, type Waiting } from '../../runtime/timeouts.ts';
 import type { ScheduleStatus } from '../../schedule/core/schedule.ts';
 import { parseScheduleStatus } from '../../schedule/core/schedule-json.ts';
 import { readTriggerRequest, type TriggerOutcome } from '../../schedule/core/trigger.ts';
-import { listSchedules, withoutLeader } from '../../schedule/direct-access.ts';
-import { electionsOf } from '../../schedule/group-list.ts';
+import { listSchedules } from '../../schedule/direct-access.ts';
 import {
+  NAMES_FOR_ADVICE,
   stillScheduled,
   TRIGGER_TIMEOUT_MS,
   type TriggerCall,
   toTriggerOutcome,
-  triggerOnLeader,
   unconfirmedTrigger,
 } from '../../schedule/remote-trigger.ts';
 import type { RemoveScheduleOptions, ScheduleAccess } from '../../schedule/schedule-controls.ts';
 import type { Schedules } from '../../schedule/schedules.ts';
 import { VERSION } from '../../version.ts';
-import { isElectionName } from '../core/ids.ts';
+import { routeInPool } from '../schedule-router.ts';
 import { TriggerSender } from '../trigger-sender.ts';
 import type { PoolTrigger, PoolTriggerResponse } from '../wire/codec.ts';
 import type { LeaderDirectory } from './leaders/leader-directory.ts';
@@ -139,21 +138,15 @@ export class PoolTriggers implements ScheduleAccess {
   #forward(call: TriggerCall, sender: TriggerSender, store: RemoveScheduleOptions['store']): Promise<TriggerOutcome> {
     const { member, leaders, schedules } = this.#deps;
     const { schedule, signal } = call;
-    const findLeader = async () => {
-      for (const election of electionsOf(schedule).filter(isElectionName)) {
-        const leader = await untilAborted(leaders.leaderOf(election, { fresh: true }), signal);
-        if (leader !== undefined) return leader;
-      }
-      const advice = 'check its name, and that a member which is not drained has called schedule()';
-      throw new GraftError('NO_LEADER', `nobody leads schedule ${schedule}: ${advice}`);
-    };
-    const access = { bucket: member.scheduleStore, store, names: () => schedules.names() };
-    return triggerOnLeader(
+    const names = () => (schedules.has(schedule) ? [schedule] : schedules.names(NAMES_FOR_ADVICE));
+    return routeInPool(
       {
-        findLeader,
+        ifLeaderless: ': check its name, and that a member which is not drained has called schedule()',
+        leaderOf: (election) => leaders.leaderOf(election, { fresh: true }),
         send: (leader, request) =>
           leader.isSelf ? schedules.serve(schedule, { ...request, signal }) : sender.send(leader, request),
-        withoutLeader: (error) => withoutLeader(access, call, error),
+        overview: () => member.overview(),
+        access: () => ({ bucket: member.scheduleStore, store, names }),
       },
       call,
     );

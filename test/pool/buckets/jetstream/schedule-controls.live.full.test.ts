@@ -56,6 +56,24 @@ describe.each(BUCKET_BACKENDS)('on %s', (backend) => {
     });
   });
 
+  test.each([
+    ['handover', (worker) => worker.stepDown('billing')],
+    ['drain', (worker) => worker.drain()],
+  ])("neither a member nor the command removes a schedule during its only worker's %s", async (name, leave) => {
+    const [worker, admin, job] = [await join(name), await join(name), vi.fn()];
+    void worker.schedule('billing', '* * * * * *', job);
+    await vi.waitFor(() => expect(job).toHaveBeenCalled(), 30_000);
+    await admin.schedules.pause('billing');
+    await leave(worker);
+    await expect(admin.schedules.remove('billing')).rejects.toThrow(/still has it/);
+    const { stderr } = await graftHere(['schedules', 'remove', 'billing', '--pool', name, ...backends.flags(backend)]);
+    expect(stderr).toMatch(/still has it/);
+    expect(await admin.schedules.list()).toMatchObject([{ pausedMs: expect.any(Number) }]);
+    await worker.close();
+    await admin.schedules.remove('billing');
+    expect(await admin.schedules.list()).toEqual([]);
+  });
+
   test("trigger() waits for a member that has the schedule in a store of its own, beside the bucket's records", async () => {
     const [web, jobs] = [await withTenant('restart'), new ScheduledJobs()];
     const triggered = web.trigger('report');

@@ -1,0 +1,60 @@
+import { GraftError } from '../base/errors.ts';
+import { untilAborted } from '../runtime/timeouts.ts';
+import type { TriggerOutcome } from '../schedule/core/trigger.ts';
+import { type DirectAccess, withoutLeader } from '../schedule/direct-access.ts';
+import { electionsOf } from '../schedule/group-list.ts';
+import { stillScheduled, type TriggerCall, type TriggerRoute, triggerOnLeader } from '../schedule/remote-trigger.ts';
+import type { PoolOverview } from './client/pool-overview.ts';
+import { isShardOf } from './client/spread-overview.ts';
+import { type ElectionName, isElectionName } from './core/ids.ts';
+import type { TriggerAddressee } from './trigger-sender.ts';
+
+/** A pool, as one of its members or an operator's client reaches it. */
+export interface PoolRoute<Leader extends TriggerAddressee> extends Pick<TriggerRoute<Leader>, 'send'> {
+  /** Continues "nobody leads schedule NAME". */
+  readonly ifLeaderless: string;
+  leaderOf(election: ElectionName): Promise<Leader | undefined>;
+  /** What the running members take part in, whether they lead or not. */
+  overview(): Promise<PoolOverview>;
+  access(): DirectAccess;
+  /** The server's error, if a missing permission explains why the record cannot be reached. */
+  refusal?(): GraftError | undefined;
+}
+
+/** Sends a request to the leader of a schedule, or serves it from the record if that is safe. */
+export function routeInPool<Leader extends TriggerAddressee>(
+  pool: PoolRoute<Leader>,
+  call: TriggerCall,
+): Promise<TriggerOutcome> {
+  const { schedule, command, signal } = call;
+  const elections = electionsOf(schedule).filter(isElectionName);
+  const findLeader = async (): Promise<Leader> => {
+    for (const election of elections) {
+      const leader = await untilAborted(pool.leaderOf(election), signal);
+      if (leader !== undefined) return leader;
+    }
+    throw new GraftError('NO_LEADER', `nobody leads schedule ${schedule}${pool.ifLeaderless}`);
+  };
+  const bypass = async (error: GraftError): Promise<TriggerOutcome> => {
+    // A schedule also has no leader during a handover, and while its members are drained.
+    if (command === 'remove' && error.code === 'NO_LEADER') {
+      const overview = await untilAborted(pool.overview(), signal);
+      const wanted = elections.find((election) => isWanted(overview, election));
+      if (wanted === schedule) throw stillScheduled(schedule);
+      // Only the shard's next owner can tell, so the call is repeated.
+      const text = `schedule ${schedule} is not removed: nobody leads its shard, and perhaps an instance still has it`;
+      if (wanted !== undefined) throw new GraftError('NO_LEADER', text);
+    }
+    return await withoutLeader(pool.access(), call, error).catch((failure: unknown) => {
+      throw pool.refusal?.() ?? failure;
+    });
+  };
+  return triggerOnLeader({ findLeader, send: pool.send, withoutLeader: bypass }, call);
+}
+
+function isWanted({ elections, spreads, schedules, members, orphaned }: PoolOverview, name: ElectionName): boolean {
+  if (elections.some(({ election }) => election === name) || isShardOf(spreads, name)) return true;
+  if (schedules?.some((each) => each.name === name && each.counts === undefined)) return true;
+  // A drained member has left its elections.
+  return members.some(({ isDraining }) => isDraining) && orphaned?.includes(name) === true;
+}
