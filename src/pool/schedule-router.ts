@@ -4,18 +4,21 @@ import type { TriggerOutcome } from '../schedule/core/trigger.ts';
 import { type DirectAccess, withoutLeader } from '../schedule/direct-access.ts';
 import { electionsOf } from '../schedule/group-list.ts';
 import { stillScheduled, type TriggerCall, type TriggerRoute, triggerOnLeader } from '../schedule/remote-trigger.ts';
-import type { PoolOverview } from './client/pool-overview.ts';
-import { isShardOf } from './client/spread-overview.ts';
 import { type ElectionName, isElectionName } from './core/ids.ts';
+import { splitShard } from './core/shards.ts';
 import type { TriggerAddressee } from './trigger-sender.ts';
+import type { MemberReport } from './wire/bucket-json.ts';
+import type { PoolReport } from './wire/codec.ts';
+
+/** What the running members take part in, whether they lead or not: one report of each member, or of each voter. */
+export type CandidateReports = readonly (MemberReport | PoolReport)[];
 
 /** A pool, as one of its members or an operator's client reaches it. */
 export interface PoolRoute<Leader extends TriggerAddressee> extends Pick<TriggerRoute<Leader>, 'send'> {
   /** Continues "nobody leads schedule NAME". */
   readonly ifLeaderless: string;
   leaderOf(election: ElectionName): Promise<Leader | undefined>;
-  /** What the running members take part in, whether they lead or not. */
-  overview(): Promise<PoolOverview>;
+  candidates(): Promise<CandidateReports>;
   access(): DirectAccess;
   /** The server's error, if a missing permission explains why the record cannot be reached. */
   refusal?(): GraftError | undefined;
@@ -38,8 +41,8 @@ export function routeInPool<Leader extends TriggerAddressee>(
   const bypass = async (error: GraftError): Promise<TriggerOutcome> => {
     // A schedule also has no leader during a handover, and while its members are drained.
     if (command === 'remove' && error.code === 'NO_LEADER') {
-      const overview = await untilAborted(pool.overview(), signal);
-      const wanted = elections.find((election) => isWanted(overview, election));
+      const reports = await untilAborted(pool.candidates(), signal);
+      const wanted = elections.find((election) => reports.some((report) => isWanted(report, election)));
       if (wanted === schedule) throw stillScheduled(schedule);
       // Only the shard's next owner can tell, so the call is repeated.
       const text = `schedule ${schedule} is not removed: nobody leads its shard, and perhaps an instance still has it`;
@@ -52,9 +55,13 @@ export function routeInPool<Leader extends TriggerAddressee>(
   return triggerOnLeader({ findLeader, send: pool.send, withoutLeader: bypass }, call);
 }
 
-function isWanted({ elections, spreads, schedules, members, orphaned }: PoolOverview, name: ElectionName): boolean {
-  if (elections.some(({ election }) => election === name) || isShardOf(spreads, name)) return true;
-  if (schedules?.some((each) => each.name === name && each.counts === undefined)) return true;
-  // A drained member has left its elections.
-  return members.some(({ isDraining }) => isDraining) && orphaned?.includes(name) === true;
+function isWanted(report: MemberReport | PoolReport, name: ElectionName): boolean {
+  const [groups, members] = 'groups' in report ? [report.groups, [report]] : [report.spreads, report.members ?? []];
+  return (
+    report.elections.some(({ election }) => election === name) ||
+    groups.some(({ group }) => group === splitShard(name)?.group) ||
+    // A drained member has left its elections.
+    members.some(({ profile }) => profile?.suspended?.includes(name)) ||
+    ('groups' in report && report.schedules?.some((each) => each.name === name && !each.counts) === true)
+  );
 }

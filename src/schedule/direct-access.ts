@@ -40,7 +40,7 @@ export async function withoutLeader(
   const outcome = store && mayBypass(command, error) ? await serveFromStore(store, call) : undefined;
   if (outcome !== undefined) return outcome;
   // A shard's owner that lacks the schedule has not looked for a similar name.
-  const isUnknown = error.code === 'INVALID_OPTION' && (command === 'status' || command === 'remove');
+  const isUnknown = error.code === 'INVALID_OPTION' && command === 'remove';
   if (error.code !== 'NO_LEADER' && !isUnknown) throw error;
   if (command === 'remove' && store === undefined) throw storeNeeded(schedule);
   const known = access.names();
@@ -52,7 +52,7 @@ export async function withoutLeader(
   await bucket?.scan((name) => stored.push(name) < NAMES_FOR_ADVICE, { signal });
   const names = [...new Set([...known, ...stored])].filter((name) => name !== schedule);
   // An instance that is restarting may have a schedule that is unknown here, with a store of its own.
-  const isCertain = isUnknown || access.isComplete || command === 'remove' || (stored.length > 0 && !needsLeader);
+  const isCertain = access.isComplete || command === 'remove' || (stored.length > 0 && !needsLeader);
   throw isCertain || nearestSchedule(schedule, names) !== undefined ? unknownSchedule(schedule, names) : error;
 }
 

@@ -66,13 +66,13 @@ export async function triggerOnLeader<Leader extends { readonly term: Term }>(
   const startMs = clock.nowMs();
   let ledMs = startMs;
   let mayBeRecorded = false;
-  // A removal only asks whether a leader has the schedule.
-  const sent = command === 'trigger' ? {} : { command: command === 'remove' ? 'status' : String(command) };
+  const sent = command === 'trigger' ? {} : { command: String(command) };
   const attempt = async (): Promise<TriggerOutcome> => {
     try {
       const leader = await route.findLeader();
       ledMs = clock.nowMs();
       const outcome = await route.send(leader, { schedule, id, term: leader.term, ...sent });
+      // A removal only asks whether a leader has the schedule.
       if (command !== 'remove') return outcome;
     } catch (error) {
       if (route.withoutLeader === undefined || !(error instanceof GraftError) || signal.aborted) throw error;

@@ -149,17 +149,19 @@ export class Schedules {
       throw new GraftError('NOT_LEADER', `this instance does not lead schedule ${name}: trigger it on its leader`);
     }
     const command = readCommand(text);
-    if (command === undefined || command === 'status')
+    if (command === undefined || command === 'status' || command === 'remove')
       throw invalidOption('command', text, 'give pause, resume or a time');
     this.#requests += 1;
     return await untilAborted(scheduler.request(id ?? `${ownTerm}.${this.#requests}`, command), signal);
   }
 
-  /** Like {@link trigger}, but also returns the status of the schedule, and takes the command `status`. */
+  /** Like {@link trigger}, but also returns the status of the schedule, and takes the commands `status` and `remove`, which only ask for it. */
   async serve(name: string, options: RequestOptions): Promise<TriggerOutcome> {
+    const { command } = options;
     // Every removal from a group asks for a name that is gone. The caller looks for a similar one if it finds no record either.
-    const names = () => (this.#groups.has(splitName(name)[0]) ? [] : this.names(NAMES_FOR_ADVICE));
-    if (options.command === 'status') return statusOutcome(name, this.has(name) ? [this.statusOf(name)] : [], names);
+    const names = () => (command === 'remove' ? [] : this.names(NAMES_FOR_ADVICE));
+    if (command === 'status' || command === 'remove')
+      return statusOutcome(name, this.has(name) ? [this.statusOf(name)] : [], names);
     const scheduledAtMs = (await this.trigger(name, options)).getTime();
     return { scheduledAtMs, status: JSON.stringify(this.statusOf(name)) };
   }

@@ -42,7 +42,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
 const INNER_LAYERS: Readonly<Record<string, readonly string[]>> = {
   election: ['core', 'rpc-driver.ts', 'wire', 'storage', 'node'],
   pool: [
-    ...['core', 'wire', 'storage', 'buckets', 'channel.ts', 'trigger-sender.ts'],
+    ...['core', 'wire', 'storage', 'buckets', 'channel.ts', 'trigger-sender.ts', 'schedule-router.ts'],
     ...['voter', 'member', 'client', 'index.ts'],
   ],
   replica: [

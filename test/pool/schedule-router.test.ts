@@ -3,15 +3,16 @@ import { expect, test } from 'vitest';
 import { GraftError } from '../../src/base/errors.ts';
 import { SharedQuery } from '../../src/pool/member/shared-query.ts';
 import { routeInPool } from '../../src/pool/schedule-router.ts';
+import { TriggerSender } from '../../src/pool/trigger-sender.ts';
 import { electionsOf } from '../../src/schedule/group-list.ts';
 import { SimulatedClock } from '../../src/testing/clock/simulated-clock.ts';
 
 const NAME = 'digest.acme';
 const SHARD = electionsOf(NAME)[1];
-const NOBODY = { elections: [], spreads: [], members: [] };
+const NOBODY = { elections: [], spreads: [] };
 
 /** @returns the code of the error, or `removed`. */
-async function remove(overview: object, changes: (clock: SimulatedClock) => object = () => ({})): Promise<string> {
+async function remove(report: object, changes: (clock: SimulatedClock) => object = () => ({})): Promise<string> {
   const clock = new SimulatedClock();
   let [text, outcome] = ['a record', ''];
   const store = {
@@ -23,7 +24,7 @@ async function remove(overview: object, changes: (clock: SimulatedClock) => obje
   };
   const route = {
     leaderOf: async () => undefined,
-    overview: async () => ({ ...NOBODY, ...overview }),
+    candidates: async () => [{ ...NOBODY, ...report }],
     access: () => ({ store, names: () => [] }),
     ...changes(clock),
   };
@@ -39,18 +40,19 @@ async function remove(overview: object, changes: (clock: SimulatedClock) => obje
 
 test.each([
   ['its election has a candidate', { elections: [{ election: NAME }] }, 'INVALID_OPTION'],
-  ['a member reports it', { schedules: [{ name: NAME }] }, 'INVALID_OPTION'],
-  ['a drained member wants it', { members: [{ isDraining: true }], orphaned: [NAME] }, 'INVALID_OPTION'],
+  ['a member reports it', { groups: [], schedules: [{ name: NAME }] }, 'INVALID_OPTION'],
+  ['a drained member wants it', { members: [{ profile: { suspended: [NAME] } }] }, 'INVALID_OPTION'],
   ['its shard has a candidate', { elections: [{ election: SHARD }] }, 'NO_LEADER'],
+  ['a member has its group', { groups: [{ group: 'digest-schedules' }] }, 'NO_LEADER'],
   ['its last leader has died', { orphaned: [NAME] }, 'removed'],
-  ['mutant: the overview shows no candidate', {}, 'removed'],
-])('a removal without a leader, if %s', async (_what, overview, expected) => {
-  expect(await remove(overview)).toBe(expected);
+  ['mutant: the reports show no candidate', {}, 'removed'],
+])('a removal without a leader, if %s', async (_what, report, expected) => {
+  expect(await remove(report)).toBe(expected);
 });
 
-test('nothing is removed without an overview', async () => {
-  const overview = () => Promise.reject(new GraftError('NO_ANSWER', 'silence'));
-  expect(await remove({}, () => ({ overview }))).toBe('NO_ANSWER');
+test('nothing is removed without reports', async () => {
+  const candidates = () => Promise.reject(new GraftError('NO_ANSWER', 'silence'));
+  expect(await remove({}, () => ({ candidates }))).toBe('NO_ANSWER');
 });
 
 test("the removal of a tenant who has left waits for its shard's next owner", async () => {
@@ -70,4 +72,18 @@ test('concurrent removals share one roll call, and a later one sees none of its 
   const later = collect();
   await clock.advance(2_000);
   expect([await first, await later]).toEqual([[[1], [1]], [2]]);
+});
+
+test.each([
+  ['3.0', '{}', 'status'],
+  ['4.0', '{"version":"4.0.0"}', 'remove'],
+])('a removal asks a leader of release %s in a word that it knows', async (_release, status, expected) => {
+  const [clock, commands] = [new SimulatedClock(), [] as string[]];
+  const sendTrigger = (_session, { id, number, command }) => {
+    commands.push(command);
+    sender.receive({ id, number, status });
+  };
+  const sender = new TriggerSender({ sendTrigger }, { id: 'call', clock, signal: new AbortController().signal });
+  await sender.send({ session: 1 }, { schedule: NAME, id: 'call', term: 1, command: 'remove' });
+  expect(commands).toEqual([undefined, expected]);
 });

@@ -14,6 +14,7 @@ import { BucketScheduleStore } from '../member/bucket-schedule-store.ts';
 import type { LeaderSource } from '../member/leaders/leader-source.ts';
 import { type VoterConnection, VoterLeaders } from '../member/leaders/voter-leaders.ts';
 import { DEFAULT_BUCKET } from '../member/options.ts';
+import type { CandidateReports } from '../schedule-router.ts';
 import type { TriggerLink } from '../trigger-sender.ts';
 import {
   decodeMemberReport,
@@ -60,6 +61,8 @@ export interface PoolClient extends AsyncDisposable, TriggerLink {
    * @param election is listed even if there are too many to list them all.
    */
   overview(pool: PoolName, options: QueryOptions, election?: ElectionName): Promise<PoolOverview>;
+  /** The reports from which the last {@link overview} was made. */
+  readonly candidates: CandidateReports;
   /** With voters, finds leaders that the last {@link overview} had no room for. It costs them far less than that. */
   readonly leaders?: LeaderSource;
   /** Without voters, the records of the schedules. */
@@ -79,6 +82,7 @@ export class VoterClient implements PoolClient, VoterConnection {
   /** The timeout of a lookup. */
   readonly promiseMs = 5_000;
   voters: readonly NodeId[] = [];
+  candidates: CandidateReports = [];
   readonly #pool: PoolName | undefined;
   /** Tells the responses to this client from those to others on the same subject. */
   readonly #asker: Session = randomInt(1, MAX_RANDOM_ID);
@@ -156,6 +160,7 @@ export class VoterClient implements PoolClient, VoterConnection {
   async overview(pool: PoolName, options: QueryOptions, election?: ElectionName): Promise<PoolOverview> {
     const reports = await this.reports(options, election);
     this.voters = votersOf(reports).filter(isNodeId);
+    this.candidates = reports.flatMap(({ pools }) => pools);
     return overviewOf(pool, reports, election);
   }
 
@@ -307,6 +312,10 @@ export class BucketClient implements PoolClient {
     const own = all.filter(({ bucket }) => bucket === undefined || bucketNameOf(bucket) === this.#bucketName);
     // Without --bucket, the commands also reach a pool that does not use the default one.
     return this.#bucketName === DEFAULT_BUCKET && own.every(({ bucket }) => bucket === undefined) ? all : own;
+  }
+
+  get candidates(): CandidateReports {
+    return this.#ownReports();
   }
 
   /** Undefined if the last overview has shown that the pool uses another bucket. */

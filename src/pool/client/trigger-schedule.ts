@@ -35,7 +35,7 @@ export async function triggerInPool(client: PoolClient, pool: PoolName, call: Tr
     },
     send: (leader, request) => sender.send(leader, request),
     refusal: () => client.refusal,
-    overview: async () => overview ?? (await client.overview(pool, query)),
+    candidates: async () => client.candidates,
     access: () => ({
       bucket: client.records,
       names: () => (hasSeenElection ? [schedule] : names()),

@@ -9,7 +9,6 @@ import { type Deadline, StepLoop } from '../../runtime/step-loop.ts';
 import { within } from '../../runtime/timeouts.ts';
 import type { ScheduleStatus } from '../../schedule/core/schedule.ts';
 import type { WatchedScheduleStore } from '../../schedule/options.ts';
-import type { PoolOverview } from '../client/pool-overview.ts';
 import type { ElectionName, Session } from '../core/ids.ts';
 import type { BucketMessage, FromBucket } from '../core/jetstream/bucket-member-io.ts';
 import type {
@@ -23,6 +22,7 @@ import type {
 import { withGivenNames } from '../core/shard-names.ts';
 import type { ShardGroup } from '../core/shards.ts';
 import type { MemberStatus } from '../core/status.ts';
+import type { CandidateReports } from '../schedule-router.ts';
 import type { TriggerLink } from '../trigger-sender.ts';
 import type { PoolTrigger, PoolTriggerResponse } from '../wire/codec.ts';
 import type { LeaderSource } from './leaders/leader-source.ts';
@@ -88,8 +88,8 @@ export interface PoolBackend<Event, Message> extends TriggerLink {
   removeGroup?(group: ElectionName): void;
   /** Creates the source for `leaderOf`. Called at most once, after {@link open}. */
   createLeaderSource(timers: Timers): LeaderSource;
-  /** Queries what the running members take part in. Rejects with `NO_ANSWER` if reports may have been lost. */
-  overview(timers: Timers): Promise<PoolOverview>;
+  /** Rejects with `NO_ANSWER` if reports may have been lost. */
+  candidates(timers: Timers): Promise<CandidateReports>;
   send(message: Message): void;
   /** Returns a test for whether others can take over everything released so far; `undefined` if they already can. */
   watchReleases(): (() => boolean) | undefined;
@@ -195,8 +195,8 @@ export class PoolMember<Event extends FromVoter | FromBucket, Message extends Br
     return this.#backend.rules.status(this.#now());
   }
 
-  overview(): Promise<PoolOverview> {
-    return this.#backend.overview(this.timers);
+  candidates(): Promise<CandidateReports> {
+    return this.#backend.candidates(this.timers);
   }
 
   post(input: MemberCall | Event): void {

@@ -145,7 +145,7 @@ export class PoolTriggers implements ScheduleAccess {
         leaderOf: (election) => leaders.leaderOf(election, { fresh: true }),
         send: (leader, request) =>
           leader.isSelf ? schedules.serve(schedule, { ...request, signal }) : sender.send(leader, request),
-        overview: () => member.overview(),
+        candidates: () => member.candidates(),
         access: () => ({ bucket: member.scheduleStore, store, names }),
       },
       call,

@@ -11,7 +11,7 @@ export interface TriggerRequest {
   readonly id: string;
   /** The fencing token of the addressee. It rejects a request that was meant for an earlier leadership. */
   readonly term: Term;
-  /** `status`, a `PauseCommand`, or the milliseconds of a scheduled time. Absent for a plain trigger. */
+  /** `status`, `remove`, a `PauseCommand`, or the milliseconds of a scheduled time. Absent for a plain trigger. */
   readonly command?: string | undefined;
 }
 
@@ -37,8 +37,8 @@ export function readTriggerRequest(value: unknown): TriggerRequest | undefined {
     : undefined;
 }
 
-export function readCommand(text = 'trigger'): ScheduleCommand | 'status' | undefined {
-  if (text === 'trigger' || text === 'status' || isPauseCommand(text)) return text;
+export function readCommand(text = 'trigger'): ScheduleCommand | 'status' | 'remove' | undefined {
+  if (text === 'trigger' || text === 'status' || text === 'remove' || isPauseCommand(text)) return text;
   return /^-?\d+$/.test(text) && isTime(Number(text)) ? Number(text) : undefined;
 }
 

@@ -8,7 +8,7 @@ import { type BucketSubjects, JETSTREAM_ERROR, type JetstreamResponse, valueOfMe
 
 const READS_AT_ONCE = 100;
 /** Of the attempts of one request. A server that counts 100,000 keys can need over a second. */
-const TIMEOUTS_MS = [1_000, 2_000, 4_000];
+const TIMEOUTS_MS = [1_000, 2_000, 4_000] as const;
 /** Each pass finds the keys that were rewritten during the one before it. */
 const MAX_PASSES = 100;
 /** More than the rest of a stream's info. */
