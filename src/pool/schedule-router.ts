@@ -56,12 +56,14 @@ export function routeInPool<Leader extends TriggerAddressee>(
 }
 
 function isWanted(report: MemberReport | PoolReport, name: ElectionName): boolean {
-  const [groups, members] = 'groups' in report ? [report.groups, [report]] : [report.spreads, report.members ?? []];
-  return (
-    report.elections.some(({ election }) => election === name) ||
-    groups.some(({ group }) => group === splitShard(name)?.group) ||
-    // A drained member has left its elections.
-    members.some(({ profile }) => profile?.suspended?.includes(name)) ||
-    ('groups' in report && report.schedules?.some((each) => each.name === name && !each.counts) === true)
-  );
+  const groups = 'groups' in report ? report.groups : report.spreads;
+  if (report.elections.some(({ election }) => election === name)) return true;
+  if (groups.some(({ group }) => group === splitShard(name)?.group)) return true;
+  // A drained member has left its elections. Voters list those together with the elections of dead leaders.
+  if ('groups' in report) {
+    const { profile, schedules = [] } = report;
+    return profile?.suspended?.includes(name) || schedules.some((each) => each.name === name && !each.counts);
+  }
+  const { members = [], orphaned = [] } = report;
+  return orphaned.includes(name) && members.some(({ profile }) => profile?.isDraining);
 }

@@ -41,7 +41,8 @@ async function remove(report: object, changes: (clock: SimulatedClock) => object
 test.each([
   ['its election has a candidate', { elections: [{ election: NAME }] }, 'INVALID_OPTION'],
   ['a member reports it', { groups: [], schedules: [{ name: NAME }] }, 'INVALID_OPTION'],
-  ['a drained member wants it', { members: [{ profile: { suspended: [NAME] } }] }, 'INVALID_OPTION'],
+  ['a drained member wants it', { groups: [], profile: { suspended: [NAME] } }, 'INVALID_OPTION'],
+  ['voters say that one does', { members: [{ profile: { isDraining: true } }], orphaned: [NAME] }, 'INVALID_OPTION'],
   ['its shard has a candidate', { elections: [{ election: SHARD }] }, 'NO_LEADER'],
   ['a member has its group', { groups: [{ group: 'digest-schedules' }] }, 'NO_LEADER'],
   ['its last leader has died', { orphaned: [NAME] }, 'removed'],
