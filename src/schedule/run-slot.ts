@@ -2,7 +2,7 @@ import type { Clock, Timer, Timers } from '../runtime/clock.ts';
 import type { Permits } from '../runtime/concurrency.ts';
 import type { SchedulePolicy, ScheduleRecord } from './core/schedule.ts';
 
-/** After this long, a run without a timeout gives up its slot and its pin, so that hung jobs cannot stop a group. */
+/** After this long, a run without a timeout gives up its slot, so that hung jobs cannot stop a group. */
 const MAX_HOLD_MS = 900_000;
 
 export interface RunSlotDeps {
@@ -52,7 +52,7 @@ export class RunSlot {
     const { timers, policy, setPinned } = this.#deps;
     if (this.#claim === undefined) void this.#acquire(record);
     if (this.isAwaited) return false;
-    this.#pin ??= { limit: policy.timeoutMs ? undefined : timers.setTimer(MAX_HOLD_MS, () => this.close()) };
+    this.#pin ??= { limit: policy.timeoutMs ? undefined : timers.setTimer(MAX_HOLD_MS, () => this.release()) };
     setPinned(true);
     return true;
   }
@@ -72,7 +72,7 @@ export class RunSlot {
     onGranted();
   }
 
-  /** Frees the slot while the store fails. The run keeps the credit for its wait so far. */
+  /** Frees the slot while the store fails, or after a requested run. The due run keeps the credit for its wait so far. */
   giveWay(): void {
     this.#creditMs = this.#waitedMs;
     for (const release of this.#claim?.releases ?? []) release();

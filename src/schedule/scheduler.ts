@@ -272,7 +272,8 @@ export class Scheduler {
     if (skipped !== undefined) this.#log.skipped(skipped);
     if (run === undefined) return;
     const end = await this.#runJob(run);
-    this.#slot?.release();
+    if (run.isManual) this.#slot?.giveWay();
+    else this.#slot?.release();
     const { state, cause } = end;
     const outcome: RunOutcome = state === 'failed' ? { state, error: shortLine(publishedText(cause)) } : { state };
     const endMs = this.#date.nowMs();

@@ -68,6 +68,7 @@ test.each(BUCKET_BACKENDS)(
     expect(await graft('resume', 'holiday', '--skip-missed')).toBe(
       'holiday is resumed, and skips the times of its pause\n',
     );
+    expect(await graft('resume', 'billing', '--skip-missed')).toBe('billing was not paused, so nothing is skipped\n');
     await members[1].schedules.resume('digest.b');
     await untilCurrent(...Object.keys(seconds));
     expect(await graft('runs', 'holiday')).toMatch(/skipped .* dropped at the end of a pause/);

@@ -62,15 +62,22 @@ describe.each(BACKENDS)('on %s', (backend) => {
     expect([b.shards().length, repeated(stage)]).toEqual([16, []]);
   });
 
-  test('a run stops holding its shard after 15 minutes', async () => {
+  test('hung runs hold their shards against balancing for 15 minutes', async () => {
     const stage = new GroupStage(backend);
-    await stage.join('a', on(SHARDS), lasting(9_999), { concurrency: 100 });
-    await stage.until(900);
-    const b = await stage.join('b', on(SHARDS), lasting(9_999));
+    const { b } = await scaleOut(stage, on(SHARDS), lasting(9_999));
     await stage.until(959);
     expect(b.shards()).toEqual([]);
-    await stage.until(990);
+    await stage.until(1_020);
     expect(b.shards()).toHaveLength(16);
+  });
+
+  test('idle shards also move before those whose runs have given up their slots', async () => {
+    const [stage, busy] = [new GroupStage(backend), SHARDS.filter((shard) => shard % 2 === 0)];
+    const a = await stage.join('a', on(busy), lasting(1_200), { concurrency: 100 });
+    await stage.until(1_000);
+    await stage.join('b', on(busy), lasting(1_200));
+    await stage.until(1_060);
+    expect([a.shards(), repeated(stage)]).toEqual([busy, []]);
   });
 
   test('shards whose runs always overlap move after 15 minutes, and a later member waits again', async () => {

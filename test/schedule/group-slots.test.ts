@@ -170,3 +170,13 @@ test('a run that waits for minutes is not overdue before its next time', async (
   await stage.until(300);
   expect(pool.status().schedules).toMatchObject([{ counts: { failing: 0, waiting: 1 } }]);
 });
+
+test('a waiting run keeps its credit if a requested run goes first', async () => {
+  const stage = new GroupStage();
+  const { pool } = await stage.join('a', tenants(2), ({ sleep }) => sleep(30_000), { concurrency: 1, missed: 'skip' });
+  await stage.until(61);
+  const waiting = stage.calls[0].id === 't1' ? 't2' : 't1';
+  await stage.clock.settled(pool.trigger(`digest.${waiting}`, { scheduledAt: '2024-01-01T00:00:05Z' }));
+  await stage.until(200);
+  expect([stage.calls.map(({ second }) => second), stage.errors]).toEqual([[60, 5, 60], []]);
+});

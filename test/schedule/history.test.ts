@@ -1,6 +1,6 @@
 // The past runs in the record, the event `run`, and the name of the schedule in errors.
 import { expect, test } from 'vitest';
-import { parseScheduleRecord } from '../../src/schedule/core/record-json.ts';
+import { encodeScheduleRecord, parseScheduleRecord } from '../../src/schedule/core/record-json.ts';
 import { historyOf } from '../../src/schedule/core/run-history.ts';
 import { parseScheduleStatus } from '../../src/schedule/core/schedule-json.ts';
 import { MAX_BYTES } from '../../src/schedule/options.ts';
@@ -100,15 +100,15 @@ test('the last five skips are kept between the runs, and a successor has them', 
   expect(historyOf(parseScheduleRecord(stage.store.text))).toEqual(one.status.runs);
 });
 
-test('skips never displace a failure', async () => {
-  const failures = async (options) => {
-    const stage = new Stage();
-    const job = (_run, it) => it.work(options.workMs).then(() => Promise.reject(new Error(LONG_ERROR)));
-    stage.start({ missed: 'latest', job }).elect();
-    await stage.until(options.untilSecond);
-    return parseScheduleRecord(stage.store.text).runs.length;
-  };
-  expect(await failures({ workMs: 2_500, untilSecond: 100.2 })).toBe(
-    await failures({ workMs: 990, untilSecond: 40.2 }),
-  );
+test('a record that is full of failures stores the latest skips, which displace none of them', () => {
+  const failure = { attempt: 1, state: 'failed', error: LONG_ERROR.slice(0, 80), instance: 'web-7c9f8d6b5-x2x9k' };
+  const runs = Array.from({ length: 20 }, (_, at) => ({ ...failure, atMs: EPOCH_MS - at, startMs: EPOCH_MS }));
+  const full = { version: 1, token: 1, pattern: '* * * * *', timezone: 'UTC', afterMs: EPOCH_MS, runs };
+  const skips = [1, 2, 3, 4, 5].map((at) => ({ firstMs: EPOCH_MS - at, beforeMs: EPOCH_MS, reason: 'beforeSince' }));
+  for (let bytes = 1_900; bytes <= 2_048; bytes++) {
+    const [without, text] = [full, { ...full, skips }].map((record) => encodeScheduleRecord(record, bytes));
+    const stored = parseScheduleRecord(text);
+    expect([stored.runs, stored.skips?.slice(0, 2)]).toEqual([parseScheduleRecord(without).runs, skips.slice(0, 2)]);
+    expect(text.length).toBeLessThanOrEqual(bytes);
+  }
 });

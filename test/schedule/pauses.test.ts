@@ -170,3 +170,29 @@ test('any number of pauses without a due time can end with skipMissed', async ()
     await one.command('pause');
   }
 });
+
+test("with missed: 'latest', no older time runs after one that was requested in the pause", async () => {
+  const { stage, one } = await pausedAt(150, { missed: 'latest' });
+  await stage.until(450);
+  await one.command(400);
+  await stage.until(460);
+  await one.command('continue');
+  await stage.until(470);
+  expect(one.history).toEqual(['400 finished 1', '200 skipped superseded', '100 finished 1']);
+});
+
+test('a second pause does not hold a run that was requested during the first', async () => {
+  const { stage, one } = await pausedAt(101, { job: (_run, it) => it.work(10_000) });
+  await one.command(30);
+  await one.command('pause');
+  await stage.until(150);
+  expect(stage.started).toEqual([100, 30]);
+});
+
+test('a skip does not reach into the future', async () => {
+  const { stage, one } = await pausedAt(150, { missed: 'skip' });
+  await stage.until(450);
+  await one.command('continue');
+  await stage.until(451);
+  expect(one.status.runs[0]).toMatchObject({ atMs: EPOCH_MS + 200_000, untilMs: EPOCH_MS + 450_000 });
+});

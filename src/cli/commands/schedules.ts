@@ -179,6 +179,14 @@ async function operate(call: CommandCall, target: Target): Promise<number> {
 
 async function resume(call: CommandCall, target: Target, schedule: string): Promise<void> {
   const skipMissed = call.flags.switch('skip-missed');
+  // Whoever has forgotten the flag tries again with it. If the status cannot be read, the pause must still end.
+  const before = skipMissed
+    ? await send(call, target, { schedule, command: 'status' }).catch(() => undefined)
+    : undefined;
+  const { runs, pausedMs } = parseScheduleStatus(before?.status) ?? {};
+  if (runs !== undefined && pausedMs === undefined) {
+    return call.terminal.result({ schedule, result: 'resumed' }, [`${schedule} was not paused, so nothing is skipped`]);
+  }
   const next = scheduledAtOf(await send(call, target, { schedule, command: skipMissed ? 'resume' : 'continue' }));
   const missedSince = skipMissed || next.getTime() > Date.now() ? undefined : next.toISOString();
   const missed = missedSince && `, and makes up its runs from ${missedSince} on, as far as missed and catchUpMs allow`;

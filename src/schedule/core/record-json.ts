@@ -19,6 +19,10 @@ export const MAX_RECORD_LENGTH = 2_048;
 const NEEDS = 'release 3.0: upgrade, or resume the schedule. Do not delete this record';
 const SHORTEST_ERROR_LENGTH = 20;
 const FEWEST_REQUESTS = 4;
+/** The runs always leave room for this many skips, so that neither displaces the other. */
+const RESERVED_SKIPS = 2;
+/** The most that a skip adds, with the name of the field. */
+const SKIP_BYTES = 60;
 
 /** Leaves out as much history as `maxBytes` demands. If that is not enough for any store, it shortens the error and the requests. */
 export function encodeScheduleRecord(record: ScheduleRecord, maxBytes: number = MAX_RECORD_LENGTH): string {
@@ -31,13 +35,14 @@ export function encodeScheduleRecord(record: ScheduleRecord, maxBytes: number = 
     const fields = { ...stored, ...changes };
     return JSON.stringify((pausedMs ?? queue) === undefined ? fields : { needs: NEEDS, record: fields });
   };
-  const { runs = [], skips = [] } = record;
-  for (let kept = { runs, skips }; kept.runs.length + kept.skips.length > 0; kept = withoutOldest(kept)) {
-    const text = encode({
-      runs: unlessEmpty(kept.runs)?.map(encodePastRun),
-      skips: unlessEmpty(kept.skips)?.map(encodeSkip),
-    });
-    if (Buffer.byteLength(text) <= maxBytes) return text;
+  for (let runs = record.runs ?? []; ; runs = withoutOldest(runs)) {
+    const history = { runs: unlessEmpty(runs)?.map(encodePastRun) };
+    const text = encode(history);
+    const room = Math.floor((maxBytes - Buffer.byteLength(text)) / SKIP_BYTES);
+    if (room < RESERVED_SKIPS && runs.length > 0) continue;
+    if (room < 0) break;
+    const skips = unlessEmpty(record.skips?.slice(0, room))?.map(encodeSkip);
+    return skips === undefined ? text : encode({ ...history, skips });
   }
   const text = encode({});
   if (text.length <= MAX_RECORD_LENGTH) return text;

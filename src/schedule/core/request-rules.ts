@@ -100,7 +100,8 @@ export function withPauseRequests(
   if (unknownIds(record, ids).length === 0) return revised(record, {});
   const { pausedMs, pauses = [], nextMs = Number.POSITIVE_INFINITY } = record;
   if (command === 'pause') {
-    return withIds({ ...record, pausedMs: pausedMs ?? wallMs, held: requestedTimes(record) }, ids, wallMs);
+    const paused = pausedMs === undefined ? { ...record, pausedMs: wallMs, held: requestedTimes(record) } : record;
+    return withIds(paused, ids, wallMs);
   }
   const resumed = { ...record, pausedMs: undefined, held: undefined };
   // The caller learns with which time the runs continue.

@@ -24,8 +24,10 @@ export function historyOf(record: ScheduleRecord): readonly PastRun[] {
   return history;
 }
 
-export function withSkip(record: ScheduleRecord, skipped: SkippedRuns | undefined): ScheduleRecord {
-  return skipped ? { ...record, skips: [skipped, ...(record.skips ?? [])].slice(0, MAX_SKIPS) } : record;
+export function withSkip(record: ScheduleRecord, skipped: SkippedRuns | undefined, wallMs: number): ScheduleRecord {
+  if (skipped === undefined) return record;
+  const passed = { ...skipped, beforeMs: Math.min(skipped.beforeMs, wallMs + 1) };
+  return { ...record, skips: [passed, ...(record.skips ?? [])].slice(0, MAX_SKIPS) };
 }
 
 /** The run with the latest time that has passed. After a backfill, that is not the last run. */
@@ -39,7 +41,7 @@ export function newestRun(record: ScheduleRecord, wallMs: number): PastRun | und
 export function withHistory(record: ScheduleRecord, run: RunStatus, details: Partial<PastRun>): ScheduleRecord {
   const runs = withLatest(runsOf(record), { ...run, ...details });
   const kept = runs.filter(({ state }, at) => at < LATEST_RUNS || state !== 'finished');
-  return { ...record, last: run, runs: kept.length > MAX_RUNS ? withoutOldest({ runs: kept, skips: [] }).runs : kept };
+  return { ...record, last: run, runs: kept.length > MAX_RUNS ? withoutOldest(kept) : kept };
 }
 
 /** Ends the attempt of the last run. When an interrupted one has stopped is unknown. */
@@ -54,16 +56,10 @@ export function withEnd(record: ScheduleRecord, outcome: RunOutcome, wallMs: num
   });
 }
 
-export interface StoredHistory {
-  readonly runs: readonly PastRun[];
-  readonly skips: readonly SkippedRuns[];
-}
-
-/** Makes room. Successes go first and then skips, so that a failure stays until it is run again. The latest run goes last. */
-export function withoutOldest({ runs, skips }: StoredHistory): StoredHistory {
+/** Makes room. Successes go first, so that a failure stays until it is run again. The latest run goes last. */
+export function withoutOldest(runs: readonly PastRun[]): readonly PastRun[] {
   const at = runs.findLastIndex(({ state }) => state === 'finished');
-  if (at > 0) return { runs: runs.toSpliced(at, 1), skips };
-  return skips.length > 0 ? { runs, skips: skips.slice(0, -1) } : { runs: runs.slice(0, -1), skips };
+  return runs.toSpliced(at > 0 ? at : -1, 1);
 }
 
 function withLatest(runs: readonly PastRun[], run: PastRun): readonly PastRun[] {

@@ -97,8 +97,11 @@ export function withClaim(record: ScheduleRecord, given: ScheduleLeader, atMs: n
   const { timetable } = withoutExcluded({ ...given, timetable: due }, record);
   const cursorMs = cursorOf(record, wallMs);
   if (atMs <= cursorMs || timetable.next(atMs - 1) !== atMs) return record;
-  if (due.next(cursorMs) === atMs) return withCursor(record, timetable, { toMs: atMs, wallMs });
-  return { ...record, claimed: [...(record.claimed ?? []), atMs] };
+  const firstMs = due.next(cursorMs) ?? atMs;
+  if (firstMs < atMs && !given.policy.isLatestOnly) return { ...record, claimed: [...(record.claimed ?? []), atMs] };
+  const skipped: SkippedRuns | undefined =
+    firstMs < atMs ? { firstMs, beforeMs: atMs, reason: 'superseded' } : undefined;
+  return withCursor(record, timetable, { toMs: atMs, wallMs, skipped });
 }
 
 /** A time that has run before gets its next attempt, and all its retries again, unless this is its pending retry. */
@@ -125,7 +128,7 @@ function adoptRecord(record: ScheduleRecord, leader: ScheduleLeader, wallMs: num
   const { token, timetable, policy } = leader;
   const { pattern, timezone } = timetable;
   const { moved, skipped } = withTimesOf(leader, record, wallMs);
-  const taken = { ...withSkip(moved, skipped), token, pattern, timezone };
+  const taken = { ...withSkip(moved, skipped, wallMs), token, pattern, timezone };
   const adopted =
     record.last?.state === 'running'
       ? withOutcome(taken, { state: 'interrupted' }, policy, wallMs)
@@ -243,7 +246,7 @@ function withCursor(
   }
   const afterMs = Math.max(record.afterMs, toMs);
   return {
-    ...withSkip(record, skipped),
+    ...withSkip(record, skipped, wallMs),
     afterMs,
     pauses: record.pauses?.filter(([, endMs]) => endMs > toMs),
     claimed: record.claimed?.filter((atMs) => atMs > toMs),
