@@ -87,7 +87,7 @@ describe.each([
       await clock.settled(leader().schedules.pause('report'));
     }
     await clock.advance(100_000);
-    if (pause === 'ended') await clock.settled(leader().schedules.resume('report'));
+    if (pause === 'ended') await Promise.all([leader().schedules.resume('report'), clock.advance(1_000)]);
     const scrapes = [await registry.metrics()];
     await clock.settled(leader().close());
     await clock.advance(5_000);
